@@ -33,18 +33,19 @@ import {
   systemClock,
   systemdServices,
 } from '@etcd-agent/platform';
+import { checkRunningDatabase } from './backup/damage/check-running-database.js';
 import type { AgentHost, SystemInfo } from './host/agent-host.js';
 import { type AgentConfig, agentPaths } from './host/config.js';
 import { HealStore } from './host/state/heal-store.js';
 import { ensureReservedSpace, withReservedSpace } from './host/state/reserved-space.js';
 import { AgentStore } from './host/state/store.js';
 import { installedVersionReader } from './member/binary/etcd-binary.js';
-import { databaseRestartBlocker } from './member/data/check-database-file.js';
 import { scanLargestPrefixes } from './member/data/largest-prefixes.js';
 import { linuxDatabaseFile } from './member/data/replace-database.js';
 import { DependentTracker } from './member/dependents/dependent-tracker.js';
 import { MetricsConnection } from './member/metrics-connection.js';
 import { withSelinuxLabels } from './member/selinux/label-directories.js';
+import { crashRestartBlocker } from './member/service/crash-restart.js';
 import { withPlannedStops } from './member/service/planned-stops.js';
 import { ManagedFiles } from './report/rewrites/managed-files.js';
 import { openPeerLinks } from './rpc/peer-links.js';
@@ -131,7 +132,7 @@ export function linuxSystemPorts(): Pick<
     chance: { uuid: () => randomUUID(), fraction: () => Math.random() },
     machine: linuxMachine,
     peers: openPeerLinks(),
-    database: linuxDatabaseFile,
+    database: { ...linuxDatabaseFile, checkRunning: checkRunningDatabase },
     connectEtcd: (connection) => connectEtcd(connection, openReconnectingGrpc),
     connectMaintenance: connectEtcd,
     readLatencyMetrics: (connection) => metrics.readLatencyMetrics(connection),
@@ -165,7 +166,7 @@ async function openServices(
       ? withSelinuxLabels(systemdServices({ files, markers }), { files, paths, log })
       : await openProcessServices({
           stateFile: paths.processState,
-          restartBlocker: databaseRestartBlocker,
+          restartBlocker: crashRestartBlocker,
           logger: log.child({ part: 'supervisor' }),
         }),
   );

@@ -10,7 +10,7 @@ const text = readFileSync(resolve(import.meta.dirname, '../../docs/reference/hea
 const documented = [...text.matchAll(/^\| `(\w+)`/gm)].map((match) => match[1]);
 
 /** Named wait reasons that have no step. */
-const waitReasons = ['newDisk', 'writesLost', 'corruptAlarm', 'readsTimeOut'];
+const waitReasons = ['newDisk', 'corruptAlarm', 'readsTimeOut'];
 
 it('docs/reference/healing-rules.md lists every healing rule in evaluation order', async () => {
   const { healRules } = await loadAgentCore();

@@ -3,10 +3,12 @@
  * prevented from starting before any of its files change, so after a power failure it starts either with all of its own
  * files or not at all. In the second case, the agent finds the journal and runs `rollBackTakeover`.
  */
+
 import { dirname, join } from 'node:path';
 import { type Files, observeUntil } from '@etcd-agent/platform';
 import { Fault, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
+import { decideDataUse, requirePermit } from '../host/plan/data-use.js';
 import { installConf } from '../member/config/etcd-files.js';
 import { recordDataDir } from '../member/data/data-dir.js';
 import { walParentName, walPathOf } from '../member/data/wal-links.js';
@@ -125,7 +127,7 @@ export async function switchToManagedEtcd(
   await installConf(host, spec, 'existing');
   await recordDataDir(host, spec, 'begun');
   await store.saveSpec(spec);
-  await startEtcd(host, spec.cluster.bootstrapId);
+  await startEtcd(host, spec.cluster.bootstrapId, async () => requirePermit(decideDataUse('adoption', {})));
 }
 
 /** Keeps a static pod, or a unit other than etcd.service, from starting etcd. Safe to repeat. */

@@ -1,6 +1,5 @@
 /** Tests the healing loop together with its observer, on a fake node and cluster. */
 import { existsSync } from 'node:fs';
-import type { DatabaseVerdict } from '@etcd-agent/etcd';
 import { bootFilePaths, stopMarkPaths } from '@etcd-agent/platform';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Mutex } from '../host/mutex.js';
@@ -212,13 +211,13 @@ describe('the observed state', () => {
 
 it('a disk check detects that the running cluster has lost writes, and a start discards its result', async () => {
   node.service = 'inactive';
-  node.host.database.check = async () => ({ kind: 'sound' }) as DatabaseVerdict;
+  node.host.database.check = async () => ({ kind: 'sound', warnings: [] });
   node.etcd.statuses[0] = { raftIndex: '2' };
   plan = () => ({ kind: 'checkDisk' });
   await runRounds(() => {});
-  expect((await observe()).disk).toMatchObject({ comparison: { lostWrites: expect.any(String) } });
+  expect((await observe()).log.kind).toBe('lost');
   healer.noteStart();
-  expect((await observe()).disk.kind).toBe('notChecked');
+  expect(await observe()).toMatchObject({ disk: { kind: 'notChecked' }, log: { kind: 'notCompared' } });
 });
 
 it('a restart that does not help is counted', async () => {

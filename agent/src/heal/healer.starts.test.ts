@@ -11,7 +11,13 @@ it('the start after a defragmentation discards the cached WAL check and is repor
   await host.store.saveSpec(spec);
   host.connectEtcd = node.etcd.connect;
   const succeed = async () => {};
-  host.database = { ...host.database, stage: succeed, unstage: succeed, defragment: async () => succeed };
+  host.database = {
+    ...host.database,
+    check: async () => ({ kind: 'sound', warnings: [] }),
+    stage: succeed,
+    unstage: succeed,
+    defragment: async () => succeed,
+  };
   const reportedPids: number[] = [];
   const healer = await Healer.open(
     host,

@@ -16,6 +16,7 @@ import type { WalTracker } from '../member/data/wal-tracker.js';
 import { ActiveConditions } from './active-conditions.js';
 import type { HealAssessment } from './assessment.js';
 import { BootGuard } from './boot-guard.js';
+import { DataGate } from './execute/data-gate.js';
 import { OfflineDefrag } from './execute/offline-defrag.js';
 import { defaultHealerDependencies, type HealerDependencies } from './healer-dependencies.js';
 import type { Credentials } from './observe/cluster/etcd-clients.js';
@@ -27,7 +28,6 @@ import type { TransferHistory } from './observe/transfer-history.js';
 import { stopClaimOf } from './plan/guards/precedence.js';
 import { forbidsManualStart, isBriefPlannedStop } from './plan/manual-start.js';
 import type { DatabaseFacts } from './plan/observed-state.js';
-import { damageRefusal } from './plan/repair/database-rules.js';
 import { busyMs, hasSlowReads, idleMs, isQuiet, pollIntervalMs, retryMs } from './poll-interval.js';
 import { isStale, staleReason } from './staleness.js';
 import { StateRecorder } from './state-recorder.js';
@@ -42,12 +42,10 @@ const suspendMsMax = 10_000;
  */
 const resumeDelayMs = 500;
 
-/** A start that the coordinator requests holds the agent's mutex, and must finish within the call's timeout. */
-const requestedCheckMsMax = 10_000;
-
 export class Healer {
   readonly observationHistory: ObservationHistory;
   readonly served: ServedReadTracker;
+  readonly gate: DataGate;
   readonly offline: OfflineDefrag;
   readonly conditions: ActiveConditions;
   ownState: LocalMemberState | undefined;
@@ -69,21 +67,30 @@ export class Healer {
     { observationHistory, served }: Pick<Healer, 'observationHistory' | 'served'>,
     private readonly parts: HealerDependencies,
     private readonly onStart: () => void,
-    private readonly walTracker: WalTracker,
+    walTracker: WalTracker,
   ) {
     this.observationHistory = observationHistory;
     this.served = served;
     this.conditions = new ActiveConditions(host.clock);
     this.observer = new Observer(host, observationHistory, served, walTracker, () => this.wake());
+    this.gate = new DataGate(host, {
+      observer: this.observer,
+      walTracker,
+      events,
+      identity,
+      lastAssessment: () => this.last,
+      isDefragmenting: () => this.offline.isStopped,
+    });
     this.offline = new OfflineDefrag(host, {
       mutex,
-      followedLog: walTracker,
+      gate: this.gate,
       maintenance: this.maintenance,
       onStart: () => this.afterStart(),
     });
     this.stepRunner = new StepRunner(host, this.observer, {
       parts,
       events,
+      gate: this.gate,
       offline: this.offline,
       reassess: () => this.assess({ light: false, refresh: true }),
       isStale: (assessment) => this.isStale(assessment),
@@ -109,6 +116,7 @@ export class Healer {
   ): Promise<Healer> {
     const { files, clock, log, paths, heal } = host;
     await heal.read();
+    await files.remove(paths.checkedSnapshot).catch(() => {});
     const events = await openEventLog({ files, clock, log, path: paths.events });
     const { members, served } = await heal.observations();
     const history = {
@@ -214,36 +222,9 @@ export class Healer {
     return { atMs, version, identity, spec, observation, observed, plan: this.parts.plan(observed) };
   }
 
-  /**
-   * Returns the reason why etcd must not start with its current data, or undefined if it is safe to start.
-   * @param stoppedPid PID of the etcd process that the caller has just stopped
-   */
-  async startBlocker(stoppedPid?: number): Promise<string | undefined> {
-    const spec = await this.spec();
-    const identity = this.identity();
-    if (spec === undefined || identity === undefined) return undefined;
-    if (this.offline.isStopped) return 'its database is being defragmented';
-    const version = await this.observer.versionBlocker(spec);
-    if (version !== undefined) return version;
-    if (stoppedPid !== undefined && (await this.walTracker.isIntact(spec.etcd.dataDir, stoppedPid)))
-      return undefined;
-    const disk = await this.observer.compareDisk(spec, identity);
-    if (disk.kind === 'checked' && disk.comparison?.lostWrites !== undefined)
-      return disk.comparison.lostWrites;
-    return disk.kind === 'checked' && disk.behind
-      ? `${disk.why}, but ${disk.remembered?.by ?? 'an agent'} recorded a later raft log position for this member`
-      : undefined;
-  }
-
   /** See `KeyComparison.request`. */
   compareKeys(): Promise<'equal' | 'different'> {
     return this.observer.compareKeys();
-  }
-
-  /** Like `startBlocker`, but also checks the database. This is for an etcd that may have crashed. */
-  async startBlockerWithDatabase(): Promise<string | undefined> {
-    const database = await this.checkDatabase(requestedCheckMsMax);
-    return database?.kind === 'damaged' ? damageRefusal(database) : this.startBlocker();
   }
 
   /** Waits up to `waitMs` for the verdict on the database. Returns undefined if etcd has the database open. */
@@ -252,6 +233,11 @@ export class Healer {
     const service = await this.host.services.observe();
     if (spec === undefined || ('pid' in service && service.pid !== undefined)) return undefined;
     return this.observer.database.run(spec.etcd.dataDir, waitMs);
+  }
+
+  /** Compares the local WAL with the cluster's log. The next assessment has the result. */
+  compareLog(assessment: HealAssessment): Promise<void> {
+    return this.observer.compareLog(assessment.spec, assessment);
   }
 
   /** Invalidates the cached WAL check. Call this after an operator command has started etcd. */

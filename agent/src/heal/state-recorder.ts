@@ -2,6 +2,7 @@
  * Persists state needed for later healing decisions, such as the data directory's file system ID and the members'
  * raft positions.
  */
+
 import type { AgentHost } from '../host/agent-host.js';
 import type { EventLog } from '../host/state/events.js';
 import type { StoredHealState } from '../host/state/heal-store.js';
@@ -10,6 +11,8 @@ import { areDevicesRenamed, recordFileSystems } from '../member/data/file-system
 import type { HealAssessment } from './assessment.js';
 import type { ObservationHistory } from './observe/cluster/observation-history.js';
 import type { ServedReadTracker } from './observe/cluster/served-reads.js';
+import { guardFlapping } from './plan/guards/repair-limit.js';
+import { rejoinRules } from './plan/repair/rejoin-evidence.js';
 
 /** Minimum interval for saving the members' raft positions to disk. */
 const saveIntervalMsMin = 10_000;
@@ -35,7 +38,16 @@ export class StateRecorder {
     const memory = await this.host.heal.read();
     await this.saveFileSystems(assessment, memory);
     await this.discardExpiredRequest(memory);
+    if (memory.relapsedAt === undefined) await this.saveRelapse(assessment);
     await this.savePositions();
+  }
+
+  /** Without the time of the failure, the last repair would count as successful once `holdMs` has passed. */
+  private async saveRelapse({ observed, plan }: HealAssessment): Promise<void> {
+    const needsRepair = plan.waiting.some(({ rule, cause }) => rule in rejoinRules && cause !== undefined);
+    if (!needsRepair || guardFlapping(observed).ok) return;
+    const relapsedAt = new Date(observed.wallMs).toISOString();
+    await this.host.heal.change((memory) => ({ ...memory, relapsedAt }));
   }
 
   private async saveFileSystems({ spec, observed }: HealAssessment, memory: StoredHealState): Promise<void> {

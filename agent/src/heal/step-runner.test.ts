@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { fakeGate, testPermit } from '../member/testing/fake-gate.js';
 import type { HealAssessment } from './assessment.js';
 import { type HealStepContext, healExecutors } from './execute/execute-heal.js';
 import type { OfflineDefrag } from './execute/offline-defrag.js';
@@ -29,6 +30,7 @@ beforeEach(() => {
   runner = new StepRunner(node.host, observer, {
     parts: { ...defaultHealerDependencies, executors },
     events: discardedEvents,
+    gate: fakeGate(),
     offline: {} as OfflineDefrag,
     reassess: () => reassess(),
     isStale: async (assessment) => isStale(node.host, assessment, node.spec),
@@ -72,7 +74,7 @@ it.each([
   ['startEtcd', {}],
   ['restartEtcd', { cluster: { kind: 'unknown', why: 'no quorum', responding: 0 } }],
 ] as const)('%s with facts %j needs a fresh assessment, but no lock', async (kind, facts) => {
-  step = { kind };
+  step = { kind, permit: testPermit('boot') };
   node.facts = facts;
   node.etcd.lockOwner = 'etcd1';
   await runner.run({ ...(await node.assess(step)), atMs: -5_000 });

@@ -2,6 +2,7 @@
  * Runs the step that a plan calls for, and records the outcome as events. Before a membership change, it acquires the
  * cluster lock, then observes and plans again. It proceeds only if the new plan calls for the same step.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import { EtcdError } from '@etcd-agent/etcd';
 import { type DecisionEvidence, formatStepMessage } from '@etcd-agent/protocol';
@@ -20,7 +21,7 @@ import type { StopClaim } from './plan/guards/precedence.js';
 import { guardPrecedence } from './plan/guards/precedence.js';
 import type { ObservedState } from './plan/observed-state.js';
 import type { HealPlan } from './plan/plan-heal.js';
-import type { HealStep } from './plan/step.js';
+import { type HealStep, isCheck } from './plan/step.js';
 import { backoffMs, busyMs, retryMs } from './poll-interval.js';
 import { LockRefusals, ReportedStopClaim } from './reported-claim.js';
 import { ageMsMaxOf, staleReason } from './staleness.js';
@@ -28,6 +29,7 @@ import { ageMsMaxOf, staleReason } from './staleness.js';
 interface StepRunnerContext {
   readonly parts: HealerDependencies;
   readonly events: EventLog;
+  readonly gate: HealStepContext['gate'];
   readonly offline: OfflineDefrag;
   reassess(): Promise<HealAssessment | undefined>;
   isStale(assessment: HealAssessment): Promise<boolean>;
@@ -151,10 +153,10 @@ export class StepRunner {
     const { rule, step, why, evidence } = assessment.plan.decision!;
     const stepContext = this.stepContext(assessment);
     // Throttle events for a step that keeps failing with the same error.
-    if (step.kind !== 'checkDisk' && !this.eventThrottle.hasRecentFailure(step))
+    if (!isCheck(step) && !this.eventThrottle.hasRecentFailure(step))
       await this.context.events.record('decided', rule, formatStepMessage(step.kind, why), evidence);
     await executeHeal(this.context.parts.executors, stepContext);
-    if (step.kind !== 'checkDisk' && !backgroundSteps.has(step.kind))
+    if (!isCheck(step) && !backgroundSteps.has(step.kind))
       await this.context.events.record('done', rule, step.kind, evidenceOf(step));
     await this.observer.noteStep(step.kind);
     this.lastActivityMs = this.nowMs;
@@ -177,11 +179,13 @@ export class StepRunner {
       maintenance: this.observer.maintenance,
       transfers: this.observer.transfers,
       identity: assessment.identity,
+      gate: this.context.gate,
       offline: this.context.offline,
       credentials: this.observer.credentials,
       wake: () => this.context.wake(),
       checkDisk: () =>
         this.observer.checkDisk(spec, assessment.observed.cluster.kind === 'known' ? assessment : undefined),
+      compareLog: () => this.observer.compareLog(spec, assessment),
       onStart: () => this.context.onStart(),
       stillFresh: () => {
         const reason = staleReason(assessment, this.nowMs, ageMsMaxOf(plan));

@@ -2,6 +2,7 @@
  * Bundles the agent's configuration with the interfaces to all its external dependencies. `main` supplies the Linux
  * implementations. Tests and the simulation supply their own.
  */
+
 import type {
   DatabaseVerdict,
   EtcdAdmin,
@@ -34,6 +35,7 @@ import type {
   WaitReason,
 } from '@etcd-agent/protocol';
 import type { AgentConfig, AgentPaths } from './config.js';
+import type { DataPermit } from './plan/data-use.js';
 import type { EventLog } from './state/events.js';
 import type { HealStore } from './state/heal-store.js';
 import type { AgentStore, StoredIdentity } from './state/store.js';
@@ -118,6 +120,12 @@ export interface PeerLinks {
 export interface DatabaseFileOperations {
   /** Checks a database that no etcd has open. Takes up to about a minute, and never rejects. */
   check(path: string): Promise<DatabaseVerdict>;
+  /** Checks the database of a running member. Only one call may run at a time. Never rejects. */
+  checkRunning(
+    host: AgentHost,
+    connection: Omit<EtcdConnection, 'deadlineMs'>,
+    fileBytes: number,
+  ): Promise<DatabaseVerdict>;
   /** Returns the path of the program for offline defragmentation. Rejects with the reason if it is not possible. */
   findTool(host: AgentHost, dataDir: string): Promise<string>;
   /** Durably creates an empty staging directory. */
@@ -132,12 +140,13 @@ export interface DatabaseFileOperations {
     tool: string,
     dataDir: string,
     limits: { readonly timeoutMs: number; readonly signal: AbortSignal },
+    permit: DataPermit<'defrag'>,
   ): Promise<() => Promise<void>>;
   /** Empties the staging directory. */
   discardCopy(dataDir: string): Promise<void>;
   unstage(dataDir: string): Promise<void>;
   /** Removes a leftover `db.tmp`, which etcd before 3.3.19 and 3.4.4 would merge into the database. */
-  beforeOnline(dataDir: string): Promise<void>;
+  beforeOnline(dataDir: string, permit: DataPermit<'defrag'>): Promise<void>;
   /** Syncs the rename of the new file, which etcd before 3.5.37, 3.6.18 and 3.7.5 does not do. */
   afterOnline(dataDir: string): Promise<void>;
 }

@@ -207,6 +207,7 @@ export function agentPaths(config: AgentConfig) {
     /** Exists from an alarm during which etcd did not check permissions until the members' data has matched. */
     uncheckedAlarm: state('unchecked-alarm'),
     independence: state('independence.json'),
+    checkedSnapshot: state('checked-snapshot.tmp'),
     lostWrites: state('lost-writes.json'),
     dispute: state('dispute.json'),
     /** The etcd version that last ran on this node. */

@@ -6,7 +6,6 @@ import { journal, testMemberId } from '../heal/plan/testdata/observed-states.js'
 import type { DependentServices } from '../host/agent-host.js';
 import { recordDataDir } from '../member/data/data-dir.js';
 import { WalTracker } from '../member/data/wal-tracker.js';
-import { markDiskVerified } from '../member/service/start-etcd.js';
 import { FakeNode, otherBootstrapId, readFile, restoreHold, writeFile } from '../member/testing/fake-node.js';
 import { type Reconciler, startReconciler } from './reconciler.js';
 
@@ -15,7 +14,7 @@ beforeEach(async () => {
   node = new FakeNode();
   node.blockingSleepMs = 0;
   await node.host.store.saveSpec(node.spec);
-  await markDiskVerified(node.host);
+  writeFile(node.paths.diskVerified, `${await node.host.machine.bootId()}\n`);
   writeFile(node.paths.firstStartPermit);
 });
 

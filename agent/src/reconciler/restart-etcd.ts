@@ -11,6 +11,7 @@ import { summarizeService } from '../member/service/summarize-service.js';
 import type { Reconciler } from './reconciler.js';
 
 interface RestartOptions {
+  readonly reason?: 'plannedRestart' | 'restoreUndo';
   readonly binary?: BinarySelector | undefined;
   /** The grace period of the stop. */
   readonly deadlineMs?: number;
@@ -20,18 +21,17 @@ export async function restartEtcd(
   host: AgentHost,
   { healer, onStart }: Pick<Reconciler, 'healer' | 'onStart'>,
   spec: MemberSpec,
-  { binary, deadlineMs = gracefulStopMsMax }: RestartOptions = {},
+  { reason = 'plannedRestart', binary, deadlineMs = gracefulStopMsMax }: RestartOptions = {},
 ): Promise<void> {
+  await healer.gate.refuseKnownHazards(reason, spec);
   const { pid } = summarizeService(await host.services.observeCached());
   const movesWal = await isWalMisplaced(host.files, spec.etcd);
   if (movesWal) await requireWalDisk(host, spec);
   await host.services.stop(deadlineMs);
   const failure = movesWal ? await tryMoveWal(host, spec) : undefined;
   await activateEtcdBinary(host, spec, binary);
-  // Verify the WAL before starting, as usual. If etcd fails to start, the healing loop takes over.
-  await startEtcd(host, spec.cluster.bootstrapId, () =>
-    pid === undefined ? healer.startBlockerWithDatabase() : healer.startBlocker(pid),
-  );
+  // If the start is refused or fails, the healing loop takes over.
+  await startEtcd(host, spec.cluster.bootstrapId, (current) => healer.gate.permitStart(reason, current, pid));
   onStart();
   if (failure !== undefined) throw failure;
 }

@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { newIdentity, otherCa, testIdentity } from '../certificates/testing/test-pki.js';
 import { journal } from '../heal/plan/testdata/observed-states.js';
 import { recordDataDir } from '../member/data/data-dir.js';
+import { fakeGate } from '../member/testing/fake-gate.js';
 import { rpcHandlers } from './handlers.js';
 import { fakeAgent, refused, restoreOperation } from './testing/fake-agent.js';
 
@@ -129,7 +130,7 @@ test.each(['etcd.start', 'etcd.quarantine'] as const)(
 
 test('etcd.start does not start etcd on a damaged database', async () => {
   const { fake, host, call, spec } = fakeAgent({
-    healer: { startBlockerWithDatabase: async () => 'damaged' },
+    healer: { gate: fakeGate(() => 'damaged') },
   });
   await host.store.saveSpec(spec);
   await expect(call('etcd.start', spec.cluster)).rejects.toThrow('damaged');

@@ -154,7 +154,9 @@ const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
       await refuseDuringOperation(host);
       await preflight.end();
       if ((await host.store.dataDirRecord())?.stage !== 'begun') onFirstStart();
-      const outcome = await startEtcd(host, bootstrapId, () => healer.startBlockerWithDatabase());
+      const outcome = await startEtcd(host, bootstrapId, (current) =>
+        healer.gate.permitStart('plannedRestart', current),
+      );
       host.log.info({ bootstrapId, ...outcome }, 'handled a request to start etcd');
       onStart();
       return outcome;

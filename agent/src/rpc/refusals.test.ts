@@ -1,8 +1,10 @@
 /** Tests that each refused operator request produces an event with the requester, the failed guard and its details. */
+
 import { expect, it } from 'vitest';
 import type { ObservedState } from '../heal/plan/observed-state.js';
 import { cluster, observed } from '../heal/plan/testdata/observed-states.js';
 import { Mutex } from '../host/mutex.js';
+import { fakeGate } from '../member/testing/fake-gate.js';
 import type { RpcCallContext } from './call-context.js';
 import { rpcHandlers } from './handlers.js';
 
@@ -30,8 +32,7 @@ async function call(
     assess: async () =>
       state === undefined ? undefined : { observed: typeof state === 'function' ? state(nowMs) : state },
     spec: async () => undefined,
-    startBlocker: async () => undefined,
-    startBlockerWithDatabase: async () => undefined,
+    gate: fakeGate(),
     events: { record: async (...event: unknown[]) => void events.push(event) },
     wake() {},
   };

@@ -27,7 +27,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
       if (!gone || !stopped) return core.planHeal(observed);
       const decision = {
         rule: 'startEtcd',
-        step: { kind: 'startEtcd' },
+        step: { kind: 'startEtcd', permit: 'boot' as never },
         why: 'it is down',
         evidence: {},
       } as const;

@@ -28,6 +28,7 @@ export function simDatabase({ disk, process, clock, defragmentMs, onStep }: Part
   return {
     // The model has no pages.
     check: async () => ({ kind: 'sound', warnings: [] }),
+    checkRunning: async () => ({ kind: 'sound', warnings: [] }),
     findTool: (_host, dataDir) => withData(dataDir, () => 'etcdutl'),
     stage(dataDir) {
       onStep('stage');

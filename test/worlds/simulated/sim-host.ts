@@ -277,7 +277,7 @@ export class SimHost {
     const { core } = this.outside;
     const host = await this.enrol();
     await core.applySpec(host, this.identity, spec);
-    await core.startEtcd(host, spec.cluster.bootstrapId);
+    await core.startEtcd(host, spec.cluster.bootstrapId, async () => 'plannedRestart' as never);
   }
 
   /**

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { fakeGate, permitAnyStart } from '../../member/testing/fake-gate.js';
 import { FakeNode, readFile, writeFile } from '../../member/testing/fake-node.js';
 import { BackupNode, ownIds } from '../testing/backup-node.js';
 import { writeWal } from '../testing/data-files.js';
@@ -6,7 +7,8 @@ import { startForOperation } from './start.js';
 
 test('a restore starts etcd only on the restored data, and only without a blocker', async () => {
   const node = new BackupNode({ hold: { kind: 'restore', id: 'one' } });
-  const start = (id: string, blocker?: string) => startForOperation(node.host, id, async () => blocker);
+  const start = (id: string, blocker?: string) =>
+    startForOperation(node.host, id, () => fakeGate(() => blocker).permitStart('restore'));
   node.isRunning = false;
   await expect(start('one')).rejects.toThrow('contains no data');
   writeWal(node.dataDir, ownIds);
@@ -22,7 +24,7 @@ test('etcd does not start if its unit cannot be installed', async () => {
   node.isRunning = false;
   writeWal(node.dataDir, ownIds);
   node.host.services.install = () => Promise.reject(new Error('masked'));
-  await expect(startForOperation(node.host, 'one', async () => undefined)).rejects.toThrow('masked');
+  await expect(startForOperation(node.host, 'one', permitAnyStart)).rejects.toThrow('masked');
   expect(node.isRunning).toBe(false);
 });
 
@@ -37,6 +39,6 @@ test('damaged TLS files are restored before etcd starts', async () => {
   node.beforeChange = (target) => {
     if (target === 'start') loaded = readFile(node.paths.peerCert);
   };
-  await startForOperation(node.host, 'one', async () => undefined);
+  await startForOperation(node.host, 'one', permitAnyStart);
   expect(loaded).toBe(certificate);
 });

@@ -6,14 +6,14 @@ import { Fault } from '@etcd-agent/protocol';
 import { restoreTlsFiles } from '../../certificates/restore-tls-files.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { etcdUnit } from '../../member/service/etcd-unit.js';
-import { startEtcd } from '../../member/service/start-etcd.js';
+import { type ObtainPermit, startEtcd } from '../../member/service/start-etcd.js';
 import { requireOperationSpec } from './operation-spec.js';
 import { classifyData } from './quarantine.js';
 
 export async function startForOperation(
   host: AgentHost,
   operation: string,
-  findBlocker: () => Promise<string | undefined>,
+  obtainPermit: ObtainPermit,
 ): Promise<{ started: boolean }> {
   const spec = await requireOperationSpec<'restore' | 'undo'>(host, operation, 'restore', 'undo');
   if ((await classifyData(host, spec)) !== 'own')
@@ -24,5 +24,5 @@ export async function startForOperation(
     );
   await restoreTlsFiles(host);
   await host.services.install(await etcdUnit(host, spec));
-  return startEtcd(host, spec.cluster.bootstrapId, findBlocker);
+  return startEtcd(host, spec.cluster.bootstrapId, obtainPermit);
 }

@@ -1,8 +1,10 @@
 /** Tests the healing steps that stop or start etcd, or change its data directory. */
+
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { linkNewWal } from '../../member/data/wal-links.js';
+import { testPermit } from '../../member/testing/fake-gate.js';
 import { readFile, writeFile } from '../../member/testing/fake-node.js';
 import { member, observed, testMemberId } from '../plan/testdata/observed-states.js';
 import { StepFixture } from '../testing/step-fixture.js';
@@ -63,11 +65,11 @@ it.each(['startEtcd', 'restartEtcd'] as const)(
   async (kind) => {
     await node.host.heal.closeJournal();
     node.isStale = true;
-    await expect(node.run({ kind })).rejects.toThrow('stale');
+    await expect(node.run({ kind, permit: testPermit('boot') })).rejects.toThrow('stale');
     expect(node.pid).toBe(1);
     node.isStale = false;
     node.failOn(node.paths.healing);
-    await node.run({ kind });
+    await node.run({ kind, permit: testPermit('boot') });
     expect(node.pid).toBe(2);
   },
 );
@@ -77,7 +79,7 @@ it('startEtcd repairs the files that etcd needs, and does not permit an empty st
   node.writeData();
   node.useWalDisk();
   node.facts = { files: { kind: 'damaged', which: [] } };
-  await node.run({ kind: 'startEtcd' });
+  await node.run({ kind: 'startEtcd', permit: testPermit('boot') });
   expect(readFile(node.paths.etcdKey)).toBe(key);
   expect(readdirSync(node.unit!.walDir!)).toHaveLength(1);
   expect([node.paths.diskVerified, node.paths.firstStartPermit].map(existsSync)).toEqual([true, false]);
@@ -128,6 +130,13 @@ describe('quarantineData', () => {
     expect(readFile(node.database)).toBe('keys');
   });
 
+  it('does not list data that must be kept, so that it is never pruned', async () => {
+    await node.run({ ...step, keep: true });
+    const kept = readdirSync(node.root).find((name) => name.startsWith('data.quarantine'));
+    expect(readFile(`${node.root}/${kept}/member/snap/db`)).toBe('keys');
+    expect(await journal()).toMatchObject({ quarantines: [] });
+  });
+
   it.each([
     ['clears', {}, false],
     ['keeps', { newId }, true],
@@ -140,7 +149,7 @@ describe('quarantineData', () => {
 });
 
 describe('startJoin', () => {
-  const step = { kind: 'startJoin', id: newId } as const;
+  const step = { kind: 'startJoin', id: newId, permit: testPermit('join') } as const;
   beforeEach(() => {
     node.service = 'inactive';
   });
@@ -230,6 +239,10 @@ describe('removeReceived', () => {
 
 it.each(['startEtcd', 'startJoin'] as const)('%s waits until the start job has run', async (kind) => {
   node.queueStartJob();
-  await node.run({ kind, id: newId });
+  await node.run(
+    kind === 'startJoin'
+      ? { kind, id: newId, permit: testPermit('join') }
+      : { kind, permit: testPermit('boot') },
+  );
   expect((await node.host.services.observe()).kind).toBe('active');
 });

@@ -2,6 +2,7 @@
  * Defines an executor for each kind of healing step. Executors only carry out the planner's decisions. Before acting,
  * they persist any state needed for crash recovery.
  */
+
 import { join } from 'node:path';
 import type { EtcdAdmin, Member, MemberId } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
@@ -19,8 +20,9 @@ import {
   walPathOf,
 } from '../../member/data/wal-links.js';
 import { etcdUnit } from '../../member/service/etcd-unit.js';
-import { etcdFileOwner, markDiskVerified, waitForStartJob } from '../../member/service/start-etcd.js';
+import { etcdFileOwner, launchEtcd } from '../../member/service/start-etcd.js';
 import { stopDeadlineMs } from '../../member/service/stop-deadlines.js';
+import { hasOtherKeys } from '../plan/guards/last-copy.js';
 import { isMarkedForQuarantine } from '../plan/repair/continue-repair.js';
 import type { HealStep } from '../plan/step.js';
 import { compact, defragment, measurePrefixes, transferLeadershipForDefrag } from './execute-maintenance.js';
@@ -73,6 +75,7 @@ export const healExecutors: Executors = {
       oldId,
       condemned: dir === undefined ? null : { path: dataDir, ...dir },
       quarantines: await orphanedWal(host.files, heal, dataDir),
+      ...(hasOtherKeys(observed) && { keepsData: true }),
       joining: false,
       attempts: 0,
     });
@@ -113,7 +116,7 @@ export const healExecutors: Executors = {
     await throughVoter(context, id, (admin) => admin.memberRemove(id));
   },
 
-  async quarantineData(context) {
+  async quarantineData(context, { keep }) {
     const { host, spec, observed } = context;
     const known = observed.journal!;
     // Before moving the data directory, check that it has not been replaced since the repair began. Skip the check if
@@ -125,10 +128,14 @@ export const healExecutors: Executors = {
     await journal(context, { stage: 'quarantining' });
     await recordDataDir(host, spec, 'retired');
     const to = await quarantineDataDir(host, spec.etcd.dataDir, known.id, async (path) => {
-      await journal(context, { quarantines: listed([...known.quarantines, path]) });
+      if (!keep) await journal(context, { quarantines: listed([...known.quarantines, path]) });
       context.stillFresh();
     });
     if (to === null) return;
+    if (keep) {
+      const message = `${to} may have writes that the cluster lacks, and is kept until you delete it`;
+      await context.events.record('done', 'resumeRepair', message);
+    }
     // If the repair has already added a member, preserve the `joining` flag. This flag ensures that etcd starts with an
     // empty data directory at most once per member ID.
     await journal(context, { joining: known.newId === undefined ? false : known.joining });
@@ -145,7 +152,7 @@ export const healExecutors: Executors = {
     await journal(context, { stage: 'added', newId: id, joining: false });
   },
 
-  async startJoin(context, { id }) {
+  async startJoin(context, { id, permit }) {
     const { host, spec, observed } = context;
     const { files, paths, services } = host;
     if (observed.cluster.kind === 'unknown') return;
@@ -166,13 +173,11 @@ export const healExecutors: Executors = {
     );
     await services.install(await etcdUnit(host, spec));
     await services.enable();
-    await markDiskVerified(host);
     await files.makeDirectory(paths.runDir, { mode: 0o755 });
     context.stillFresh();
     await journal(context, { stage: 'joining', joining: true });
     await files.writeAtomic(paths.firstStartPermit, `${id}\n`, { mode: 0o644 });
-    await services.start();
-    await waitForStartJob(host);
+    await launchEtcd(host, permit);
     context.onStart();
   },
 
@@ -216,7 +221,7 @@ export const healExecutors: Executors = {
     await journal(context, { stage: 'finishing' });
     const done = context.observed.journal!;
     const endedAt = host.clock.now().toISOString();
-    await heal.change(({ order: _, ...memory }) => ({
+    await heal.change(({ order: _order, relapsedAt: _relapsedAt, ...memory }) => ({
       ...memory,
       member: { bootstrapId: spec.cluster.bootstrapId, memberId: id },
       history: [
@@ -248,14 +253,14 @@ export const healExecutors: Executors = {
     await checkDisk();
   },
 
-  async startEtcd({ host, spec, onStart, observed, heal, stillFresh }) {
+  compareLog: ({ compareLog }) => compareLog(),
+
+  async startEtcd({ host, spec, onStart, observed, heal, stillFresh }, { permit }) {
     if (observed.files.kind === 'damaged') await restoreTlsFiles(host);
     await linkExistingWal(host.files, spec.etcd);
     await host.services.install(await etcdUnit(host, spec));
-    await markDiskVerified(host);
     stillFresh();
-    await host.services.start();
-    await waitForStartJob(host);
+    await launchEtcd(host, permit);
     onStart();
     if (observed.journal === undefined) await incrementCounter(host, heal, 'etcd_starts_total');
   },

@@ -2,6 +2,7 @@
  * Runs the maintenance steps. They can take minutes, so they continue in the background: the healing loop keeps running,
  * the watchdog sees its heartbeat, and repairs can start. Each step records its own `done` or `failed` event.
  */
+
 import {
   defragMsMax,
   type EtcdAdmin,
@@ -14,6 +15,7 @@ import {
 } from '@etcd-agent/etcd';
 import { type DecisionEvidence, formatBytes, formatDuration, formatStepMessage } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
+import type { DataPermit } from '../../host/plan/data-use.js';
 import { stopDeadlineMs } from '../../member/service/stop-deadlines.js';
 import { observeTimeoutMs } from '../observe/cluster/etcd-clients.js';
 import {
@@ -37,6 +39,8 @@ export const backgroundSteps: ReadonlySet<HealStep['kind']> = new Set<Background
 
 /** How long a step keeps the cluster lock. By then, the member is visibly blocked even if this agent dies. */
 const foregroundMs = 1_000;
+/** Other members may be defragmented between a member's check and its turn. */
+const permitValidMs = 5 * 60_000;
 /** The timeout for one request of the prefix scan. */
 const scanMs = 10_000;
 
@@ -113,9 +117,13 @@ export async function defragment(context: HealStepContext, peer?: string): Promi
   const offline = peer === undefined ? await beginOffline(context, own) : undefined;
   await inBackground(context, 'defragment', async () => {
     let afterBytes: number | undefined;
+    let isPostponed = false;
     try {
-      afterBytes = await (offline?.done ??
-        (peer === undefined ? defragmentOnline : defragmentPeer)(context, own));
+      afterBytes = await (offline?.done ?? checkAndDefragment(context, own));
+      if (afterBytes === undefined) {
+        isPostponed = true;
+        return undefined;
+      }
       const method = offline === undefined ? 'online' : 'offline';
       const tookMs = Math.round(clock.monotonicMs() - startedMs);
       return [
@@ -124,13 +132,14 @@ export async function defragment(context: HealStepContext, peer?: string): Promi
       ];
     } finally {
       const isSetback = afterBytes === undefined || afterBytes >= facts.nearBytes;
-      maintenance.noteDefrag(peer, {
-        atMs: clock.monotonicMs(),
-        revision: own.revision,
-        failed: afterBytes === undefined,
-        afterBytes: afterBytes ?? own.fileBytes,
-        setbacks: isSetback ? (facts.lastDefrag?.setbacks ?? 0) + 1 : 0,
-      });
+      if (!isPostponed)
+        maintenance.noteDefrag(peer, {
+          atMs: clock.monotonicMs(),
+          revision: own.revision,
+          failed: afterBytes === undefined,
+          afterBytes: afterBytes ?? own.fileBytes,
+          setbacks: isSetback ? (facts.lastDefrag?.setbacks ?? 0) + 1 : 0,
+        });
       if (!isSetback) maintenance.prefixes = undefined;
     }
   });
@@ -162,14 +171,39 @@ async function beginOffline(context: HealStepContext, own: MemberDbSize) {
   return undefined;
 }
 
+/**
+ * Returns the new file size. If the check outlasts the cluster lock, this returns undefined, and the next step uses the
+ * permit with a fresh observation.
+ */
+async function checkAndDefragment(
+  context: HealStepContext,
+  member: MemberDbSize,
+): Promise<number | undefined> {
+  const { host, maintenance, gate, spec } = context;
+  const startedMs = host.clock.monotonicMs();
+  const { checked } = maintenance;
+  maintenance.checked = undefined;
+  const isChecked = checked?.id === member.id && startedMs - checked.atMs < permitValidMs;
+  const permit = isChecked ? checked.permit : await gate.permitOnlineDefrag(context, member.node);
+  const atMs = host.clock.monotonicMs();
+  if (atMs - startedMs < foregroundMs)
+    return (member.node === spec.node ? defragmentOnline : defragmentPeer)(context, member, permit);
+  maintenance.checked = { id: member.id, permit, atMs };
+  return undefined;
+}
+
 /** Returns the new file size. */
-async function defragmentOnline(context: HealStepContext, own: MemberDbSize): Promise<number> {
+async function defragmentOnline(
+  context: HealStepContext,
+  own: MemberDbSize,
+  permit: DataPermit<'defrag'>,
+): Promise<number> {
   const { files, paths, database } = context.host;
   const { dataDir } = context.spec.etcd;
   const forMs = defragMsMax(own);
   try {
     await files.writeAtomic(paths.defragmenting, `${forMs}\n`, { mode: 0o644 });
-    await database.beforeOnline(dataDir);
+    await database.beforeOnline(dataDir, permit);
     return await withClient(context.host, localConnection(context), async (client) => {
       context.stillFresh();
       await client.defragment(forMs);
@@ -182,7 +216,11 @@ async function defragmentOnline(context: HealStepContext, own: MemberDbSize): Pr
 }
 
 /** Defragments another node's member through etcd's API, and returns the new file size. */
-async function defragmentPeer(context: HealStepContext, member: MemberDbSize): Promise<number> {
+async function defragmentPeer(
+  context: HealStepContext,
+  member: MemberDbSize,
+  _permit: DataPermit<'defrag'>,
+): Promise<number> {
   const pause = `clients of ${member.node} pause during its defragmentation, because its agent does not respond`;
   const warnings = [pause, ...onlineDefragRisks(member.version, false)];
   await context.events.record('waiting', 'defragment', warnings.join('; '));
@@ -211,13 +249,17 @@ export async function measurePrefixes(context: HealStepContext): Promise<void> {
 async function inBackground(
   { host, events, maintenance, decision: { rule }, wake }: HealStepContext,
   kind: BackgroundStep,
-  work: () => Promise<readonly [text: string, evidence: DecisionEvidence]>,
+  work: () => Promise<readonly [text: string, evidence: DecisionEvidence] | undefined>,
 ): Promise<void> {
   const finished = new AbortController();
   maintenance.running = kind;
   void work()
     .then(
-      ([text, evidence]) => events.record('done', rule, formatStepMessage(kind, text), { kind, ...evidence }),
+      async (result) => {
+        if (result === undefined) return;
+        const [text, evidence] = result;
+        await events.record('done', rule, formatStepMessage(kind, text), { kind, ...evidence });
+      },
       (error: unknown) => events.record('failed', rule, formatStepMessage(kind, (error as Error).message)),
     )
     .catch((error: unknown) => host.log.error({ err: error }, `cannot record the result of ${kind}`))

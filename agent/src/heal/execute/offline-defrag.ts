@@ -5,20 +5,21 @@
  * The staging directory exists from before the stop until etcd serves again. If the agent or the host dies in between,
  * the next agent process finds it and starts etcd at once, even while healing is paused.
  */
+
 import { defragMsMax, type EtcdConnection, EtcdError } from '@etcd-agent/etcd';
 import { ServiceError } from '@etcd-agent/platform';
 import { dbLoadMsPerByte, formatDuration, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { Mutex } from '../../host/mutex.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
-import type { WalTracker } from '../../member/data/wal-tracker.js';
 import { pendingRestart } from '../../member/service/pending-restart.js';
-import { markDiskVerified, waitForStartJob } from '../../member/service/start-etcd.js';
+import { launchEtcd } from '../../member/service/start-etcd.js';
 import { summarizeService } from '../../member/service/summarize-service.js';
 import type { HealAssessment } from '../assessment.js';
 import type { MaintenanceState } from '../observe/maintenance-state.js';
 import { asStoppedForDefrag, restartBlocker } from '../plan/maintenance/offline-defrag.js';
 import type { ObservedState } from '../plan/observed-state.js';
+import type { DataGate } from './data-gate.js';
 
 /** How long a started member may take to catch up, in addition to the time for loading its database. */
 const catchUpMsMax = 120_000;
@@ -42,7 +43,7 @@ interface Job {
 
 interface Parts {
   readonly mutex: Mutex;
-  readonly followedLog: WalTracker;
+  readonly gate: Pick<DataGate, 'refuseKnownHazards' | 'permitOfflineDefrag' | 'permitStart'>;
   readonly maintenance: Pick<MaintenanceState, 'isOffline'>;
   readonly onStart: () => void;
 }
@@ -184,6 +185,7 @@ export class OfflineDefrag {
   private async stop({ spec, stopDeadlineMs, stillFresh }: Job): Promise<number | undefined> {
     const { database, services } = this.host;
     const { pid } = summarizeService(await services.observeCached());
+    await this.parts.gate.refuseKnownHazards('afterDefrag', spec);
     await this.needsStart;
     this.needsStart = Promise.resolve(true);
     await database.stage(spec.etcd.dataDir).catch((error: unknown) => this.fail(error));
@@ -198,7 +200,9 @@ export class OfflineDefrag {
     const { dataDir } = job.spec.etcd;
     const pid = await stopped;
     const limits = { timeoutMs: defragMsMax(job), signal: this.copying.signal };
-    const copied = database.defragment(this.host, job.tool, dataDir, limits);
+    const copied = this.parts.gate
+      .permitOfflineDefrag(job.spec, limits.signal)
+      .then((permit) => database.defragment(this.host, job.tool, dataDir, limits, permit));
     // etcd must start again after any failure. `await installed` below throws the error.
     await copied.catch(() => {});
     const { installed } = await this.parts.mutex.run(async () => {
@@ -224,24 +228,14 @@ export class OfflineDefrag {
     }
   }
 
-  /** If anything has changed since the stop, the healing loop decides whether etcd may start. */
+  /** If the start is refused, the healing loop takes over. */
   private async start({ spec }: Job, pid: number | undefined): Promise<void> {
     const { host, parts } = this;
-    const [current, journal, { fencedBy = 0 }] = await Promise.all([
-      effectiveSpec(host),
-      host.heal.journal(),
-      host.heal.read(),
-    ]);
-    const isSameMember =
-      current?.cluster.bootstrapId === spec.cluster.bootstrapId &&
-      current.hold === undefined &&
-      journal?.bootstrapId !== spec.cluster.bootstrapId &&
-      fencedBy <= current.generation;
-    if (!isSameMember) throw new Error('a repair or restore has taken over the member');
-    if (pid !== undefined && (await parts.followedLog.isIntact(spec.etcd.dataDir, pid))) {
-      await markDiskVerified(host);
-      await host.services.start();
-      await waitForStartJob(host);
+    const current = await effectiveSpec(host);
+    if (current?.cluster.bootstrapId !== spec.cluster.bootstrapId)
+      throw new Error('a restore or removal has taken over the member');
+    if (!(await this.isEtcdUp())) {
+      await launchEtcd(host, await parts.gate.permitStart('afterDefrag', current, pid));
       parts.onStart();
     }
     this.phase = 'starting';

@@ -1,4 +1,5 @@
 /** The input of a healing step's executor. */
+
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { EventLog } from '../../host/state/events.js';
@@ -10,6 +11,7 @@ import type { MaintenanceState } from '../observe/maintenance-state.js';
 import type { TransferHistory } from '../observe/transfer-history.js';
 import type { ObservedState } from '../plan/observed-state.js';
 import type { HealDecision } from '../plan/step.js';
+import type { DataGate } from './data-gate.js';
 import type { OfflineDefrag } from './offline-defrag.js';
 
 export interface HealStepContext {
@@ -24,12 +26,14 @@ export interface HealStepContext {
   readonly maintenance: MaintenanceState;
   readonly transfers: TransferHistory;
   readonly identity: StoredIdentity;
+  readonly gate: Pick<DataGate, 'permitOnlineDefrag'>;
   readonly offline: OfflineDefrag;
   readonly credentials: Credentials | undefined;
   /** Starts the next iteration of the healing loop. Called when a background step has finished. */
   readonly wake: () => void;
   /** Reads the last WAL position and caches it for later observations. */
   readonly checkDisk: () => Promise<unknown>;
+  readonly compareLog: () => Promise<void>;
   readonly onStart: () => void;
   /**
    * Throws if the cluster state used to plan this step is stale. Call this immediately before any irreversible action,

@@ -50,6 +50,25 @@ export function deriveLocalNode(
   const latest = latestSpecReport(spec, observation);
   return {
     node: spec.node,
+    ...deriveIdentity(spec),
+    peerURLs: spec.etcd.initialAdvertisePeerURLs,
+    learners: features.learners,
+    addNeeds: features.addNeeds,
+    removedBy: removedBy(spec, latest),
+    removed: latest.removed,
+    replaces: spec.replaces as MemberId | undefined,
+    ...facts,
+  };
+}
+
+/** The facts that the spec alone determines. */
+export function deriveIdentity(
+  spec: MemberSpec,
+): Pick<
+  LocalNodeFacts,
+  'generation' | 'bootstrapId' | 'clusterId' | 'previousIds' | 'underOperation' | 'memberId'
+> {
+  return {
     generation: spec.generation,
     bootstrapId: spec.cluster.bootstrapId,
     clusterId: spec.cluster.clusterId as LocalNodeFacts['clusterId'],
@@ -59,13 +78,6 @@ export function deriveLocalNode(
     underOperation:
       spec.hold === undefined ? undefined : { operation: spec.hold.id, command: spec.hold.command },
     memberId: spec.memberId as MemberId,
-    peerURLs: spec.etcd.initialAdvertisePeerURLs,
-    learners: features.learners,
-    addNeeds: features.addNeeds,
-    removedBy: removedBy(spec, latest),
-    removed: latest.removed,
-    replaces: spec.replaces as MemberId | undefined,
-    ...facts,
   };
 }
 

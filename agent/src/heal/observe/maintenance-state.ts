@@ -2,10 +2,12 @@
  * Tracks what the maintenance rules need to know about this agent: the running step, past results, and other work that
  * postpones maintenance. The state is kept in memory; losing it costs at most one repeated step.
  */
+
 import { effectiveQuota, parseEnvFile } from '@etcd-agent/etcd';
 import { readStartupConfig } from '@etcd-agent/platform';
 import { type MemberSpec, type PeerView, timers } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
+import type { DataPermit } from '../../host/plan/data-use.js';
 import { readOptionalText } from '../../host/read-optional-text.js';
 import {
   dataBytes,
@@ -24,6 +26,8 @@ const fastPollPeriodMs = 60_000;
 type Timed<T> = Omit<T, 'agoMs'> & { readonly atMs: number };
 
 export class MaintenanceState {
+  /** The member whose database was checked for an online defragmentation that has yet to begin. */
+  checked: { readonly id: string; readonly permit: DataPermit<'defrag'>; readonly atMs: number } | undefined;
   running: MaintenanceFacts['running'];
   /** True while the agent confirms that it may defragment. Its peers already see `defragmenting`. */
   isClaiming = false;

@@ -4,7 +4,7 @@
  */
 
 import { type QuorumProgress, trackQuorum } from '@etcd-agent/etcd';
-import type { ServiceState } from '@etcd-agent/platform';
+import { FileError, ignoreErrors, type ServiceState } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { withoutPeerPins } from '../../certificates/current-certificate.js';
 import { awaitsCoordinatorTakeover } from '../../certificates/replaced-coordinator.js';
@@ -19,7 +19,7 @@ import { activeConditions, awaitsFirstQuorum } from '../plan/conditions.js';
 import { dnsFacts, type NodeDnsLookup } from '../plan/guards/dns-rules.js';
 import { isDefragDue } from '../plan/maintenance/defrag-rules.js';
 import { isNearQuota } from '../plan/maintenance/quota-rules.js';
-import type { DataDirFacts, DiskCheck, LocalEtcdState, ObservedState } from '../plan/observed-state.js';
+import type { DataDirFacts, LocalEtcdState, ObservedState } from '../plan/observed-state.js';
 import type { HealStep } from '../plan/step.js';
 import { AccessReader } from './checks/access-reader.js';
 import { AlarmReader } from './checks/alarm-reader.js';
@@ -31,7 +31,7 @@ import { type LatencyPoll, LatencyWatch } from './checks/latency-watch.js';
 import { MemberRecordCheck } from './checks/member-record-check.js';
 import { NodeFilesReader } from './checks/node-files.js';
 import { VoteRecords } from './checks/vote-records.js';
-import { type CheckedWalEnd, WalCheck } from './checks/wal-check.js';
+import { WalCheck } from './checks/wal-check.js';
 import { BackgroundProbe } from './cluster/background-probe.js';
 import { type Credentials, EtcdClients } from './cluster/etcd-clients.js';
 import { HostReadCache } from './cluster/host-read-cache.js';
@@ -41,6 +41,7 @@ import type { ServedReadTracker } from './cluster/served-reads.js';
 import { LastServedVersion } from './cluster/served-version.js';
 import {
   deriveClusterFacts,
+  deriveDiskCheck,
   deriveLocalEtcd,
   deriveLocalNode,
   derivePeerReachability,
@@ -48,8 +49,13 @@ import {
   type HostFacts,
 } from './derive-state.js';
 import { BusyEtcdDetector, busyEtcdText } from './local/busy-etcd-detector.js';
-import { certificateFacts, dataDirFacts, snapshotContainsOwnName } from './local/local-facts.js';
-import type { ServingCluster } from './local/lost-writes.js';
+import {
+  certificateFacts,
+  dataDirFacts,
+  readWalEndPosition,
+  snapshotContainsOwnName,
+} from './local/local-facts.js';
+import { LostWritesCheck, type ServingCluster } from './local/lost-writes.js';
 import { ServiceHistory } from './local/service-history.js';
 import { MaintenanceState } from './maintenance-state.js';
 import { RepairProgress } from './repair-progress.js';
@@ -66,7 +72,13 @@ export interface ObservationMode {
 }
 
 /** Steps that do not count as repair progress, because they can run repeatedly. */
-const repeatedSteps: readonly HealStep['kind'][] = ['checkDisk', 'startEtcd', 'promote', 'stopEtcd'];
+const repeatedSteps: readonly HealStep['kind'][] = [
+  'checkDisk',
+  'compareLog',
+  'startEtcd',
+  'promote',
+  'stopEtcd',
+];
 
 /** A database check that takes longer continues in the background. */
 const quickCheckMs = 1_000;
@@ -92,6 +104,7 @@ export class Observer {
   private readonly divergence: DivergenceWatch;
   private readonly service: ServiceHistory;
   private readonly log: WalCheck;
+  private readonly lostWrites: LostWritesCheck;
   private readonly files = new NodeFilesReader();
   private readonly alarms = new AlarmReader();
   private readonly access = new AccessReader();
@@ -124,6 +137,7 @@ export class Observer {
     this.rows = new MemberRecordCheck(host);
     this.service = new ServiceHistory(host);
     this.log = new WalCheck(host, followedLog, observationHistory);
+    this.lostWrites = new LostWritesCheck(host);
     this.database = new DatabaseCheck(host, {
       onVerdict: onResponse,
       onDoubt: () => void this.keys.request(),
@@ -304,6 +318,7 @@ export class Observer {
     });
     const own = deriveLocalEtcd(spec, observation, service);
     this.service.noteResponse(own, service);
+    if (data.wal.kind === 'none' || (own.kind === 'answers' && own.healthy)) this.lostWrites.forget();
     const pid = pidOf(state);
     if (pid !== undefined && journal === undefined && awaitsFirstQuorum({ service, own, cluster }))
       await this.log.checkUnjoined(spec, pid, observation);
@@ -336,6 +351,7 @@ export class Observer {
         observation,
         nowMs,
       ),
+      log: this.lostWrites.facts(spec, cluster.kind === 'known' ? observation : undefined),
       database: await this.database.observe(dataDir, service, pidOf(state)),
       files: files.files,
       own,
@@ -354,6 +370,7 @@ export class Observer {
         startedMs: Date.parse(startedAt),
         endedMs: Date.parse(endedAt),
       })),
+      relapsedMs: memory.relapsedAt === undefined ? undefined : Date.parse(memory.relapsedAt),
       fencedBy: memory.fencedBy,
       isReenrolled,
       order: pendingReplaceRequest(memory, wallMs),
@@ -423,25 +440,37 @@ export class Observer {
   }
 
   /** Reads the last WAL position, starts the database check, and caches the results for later observations. */
-  async checkDisk(spec: MemberSpec, cluster: ServingCluster | undefined): Promise<CheckedWalEnd> {
+  async checkDisk(spec: MemberSpec, cluster: ServingCluster | undefined): Promise<void> {
     await this.database.run(spec.etcd.dataDir, quickCheckMs);
-    return this.log.read(spec, cluster);
+    await this.lostWrites.run(spec, await this.log.read(spec), cluster);
+  }
+
+  /** Unlike `checkDisk`, this is safe while etcd runs. */
+  async compareLog(spec: MemberSpec, cluster: ServingCluster): Promise<void> {
+    const end = await readWalEndPosition(this.host, spec.etcd.dataDir).catch(ignoreErrors(FileError));
+    await this.lostWrites.run(spec, end ?? { position: undefined }, cluster);
   }
 
   /**
    * Checks whether the stopped etcd has lost WAL entries, using the raft positions that the agents have recorded. The
-   * other etcd members are not queried, because they may also be starting, and a query to a member with no leader takes
-   * 2 s.
+   * other etcd members are queried only if `cluster` is given, because a query to a member with no leader takes 2 s.
    */
-  async compareDisk(spec: MemberSpec, identity: StoredIdentity): Promise<DiskCheck> {
-    const trusted = (await awaitsCoordinatorTakeover(this.host, spec, identity))
-      ? withoutPeerPins(spec)
-      : spec;
-    const [, peers] = await Promise.all([
+  async compareDisk(
+    spec: MemberSpec,
+    identity: StoredIdentity | undefined,
+    cluster: ServingCluster | undefined,
+  ): Promise<Pick<ObservedState, 'disk' | 'log'>> {
+    const isReenrolled =
+      identity !== undefined && (await awaitsCoordinatorTakeover(this.host, spec, identity));
+    const trusted = isReenrolled ? withoutPeerPins(spec) : spec;
+    const [end, peers = []] = await Promise.all([
       this.log.read(spec),
-      observePeers(this.host, { spec: trusted, identity, light: false }),
+      identity && observePeers(this.host, { spec: trusted, identity, light: false }),
     ]);
-    return this.log.facts(spec.memberId, { peers }, this.nowMs);
+    return {
+      disk: deriveDiskCheck(end, 0, spec.memberId, this.observationHistory.positions(), { peers }),
+      log: { ...(await this.lostWrites.run(spec, end, cluster)), forMs: 0 },
+    };
   }
 
   /**
@@ -456,6 +485,7 @@ export class Observer {
     this.service.noteStart();
     // Discard the cached WAL check, because etcd is about to write to the WAL.
     this.log.forget();
+    this.lostWrites.forget();
   }
 
   async noteStep(kind: HealStep['kind']): Promise<void> {

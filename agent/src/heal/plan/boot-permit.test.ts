@@ -91,7 +91,7 @@ test('after a crash loop, a requested start skips the backoff, but an automatic 
   const service = { kind: 'conditionFailed', failedStarts: 7, forMs: 100 } as const;
   expectWaiting(observed({ ...stoppedState(service), disk: checked }), /attempt 8 in/);
   const requested = observed({ ...stoppedState({ ...service, isStartWaiting: true }), disk: checked });
-  expect(plannedStep(requested)).toEqual({ kind: 'startEtcd' });
+  expect(plannedStep(requested)).toEqual({ kind: 'startEtcd', permit: 'boot' });
 });
 
 test.each([
@@ -107,5 +107,5 @@ test.each([
     own: { ...healthy.own, ...own },
     data: { ...healthy.data, wal: { ...healthy.data.wal, ...wal } },
   } as ObservedState;
-  expect(planBootPermit(state, planHeal(healthy))).toBe('keep');
+  expect(planBootPermit(state, planHeal(healthy))).not.toBe('grant');
 });

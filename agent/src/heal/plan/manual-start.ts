@@ -1,5 +1,7 @@
 /** Decides how the healing loop treats an etcd that was stopped on request. */
+import { decideDataUse } from '../../host/plan/data-use.js';
 import { isStopped } from './conditions.js';
+import { findHazards } from './hazards.js';
 import type { ObservedState } from './observed-state.js';
 import type { HealPlan } from './plan-heal.js';
 
@@ -13,8 +15,7 @@ const plannedStopMsMax = 10_000;
 export function forbidsManualStart(observed: ObservedState, { decision, waiting }: HealPlan): boolean {
   if (!isStopped(observed)) return false;
   const rule = decision?.rule ?? waiting.at(-1)?.rule;
-  if (observed.database?.kind === 'damaged') return true;
-  return rule !== 'startEtcd' || (observed.disk.kind === 'checked' && observed.disk.behind);
+  return rule !== 'startEtcd' || decideDataUse('plannedRestart', findHazards(observed)).kind === 'refused';
 }
 
 /** Whether etcd is only down for a moment because the agent is restarting it, which is not worth an event. */

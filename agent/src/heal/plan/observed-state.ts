@@ -29,7 +29,8 @@ export interface ObservedState {
   readonly service: ServiceFacts;
   readonly data: DataDirFacts;
   readonly disk: DiskCheck;
-  /** Set only while etcd is stopped, or runs because of an override. */
+  readonly log: LogComparison;
+  /** Set only while etcd is stopped, or runs on a database that is known to be damaged. */
   readonly database?: DatabaseFacts | undefined;
   readonly files: ConfigFileFacts;
   readonly own: LocalEtcdState;
@@ -49,6 +50,8 @@ export interface ObservedState {
   readonly crashes: CrashFacts;
   readonly journal: RepairJournal | undefined;
   readonly history: readonly PastRepair[];
+  /** The wall-clock time of the failure that stopped the automatic repairs. */
+  readonly relapsedMs?: number | undefined;
   /**
    * Set if this node is fenced (its etcd must stay stopped) because the cluster has been replaced. The value is the
    * generation number of the new cluster's member spec.
@@ -204,19 +207,23 @@ export type DiskCheck =
       /** The highest raft position recorded for this member, and the agent that recorded it. */
       readonly remembered: (RaftPositionView & { readonly by: string }) | undefined;
       readonly behind: boolean;
-      readonly comparison?: LogComparison;
       readonly forMs: number;
     };
 
-/** The comparison of the stopped member's last committed entry with the cluster's log. */
-export interface LogComparison {
-  /** Without a quorum, there was no log to compare with. */
-  readonly hadQuorum: boolean;
-  /** Describes the conflict if the cluster lacks that entry. */
-  readonly lostWrites: string | undefined;
-  /** The shell command that discards a stored conflict. With a quorum, the next comparison finds it again. */
-  readonly override?: string;
-}
+/** The comparison of the local WAL with the cluster's log. */
+export type LogComparison = { readonly kind: 'notCompared' } | (LogVerdict & { readonly forMs: number });
+
+export type LogVerdict =
+  /** The cluster has the WAL's last entry. */
+  | { readonly kind: 'matches' }
+  /** The WAL is empty or unreadable. */
+  | { readonly kind: 'noEntries' }
+  /** There is no quorum, or no serving member's agent responded. */
+  | { readonly kind: 'silent' }
+  /** The peers have purged the entry or are too old, or they lack only entries that may be uncommitted. */
+  | { readonly kind: 'inconclusive' }
+  /** `override` is the shell command that discards the finding. With a quorum, the next comparison finds it again. */
+  | { readonly kind: 'lost'; readonly why: string; readonly override: string };
 
 /** Whether the files in `/etc/etcd` match the agent's stored copies. */
 export type ConfigFileFacts =
@@ -394,8 +401,9 @@ interface PastRepair {
 
 /** The state of the database check that precedes a start. */
 export type DatabaseFacts =
-  /** `accepted` covers a sound database and an unknown verdict. */
-  | { readonly kind: 'notChecked' | 'checking' | 'accepted' }
+  | { readonly kind: 'notChecked' | 'checking' }
+  /** `doubt` is a warning, or the reason why the verdict is unknown. */
+  | { readonly kind: 'accepted'; readonly doubt?: string | undefined }
   /** `override` is the shell command that starts etcd anyway. */
   | { readonly kind: 'damaged'; readonly reason: string; readonly override: string }
   | { readonly kind: 'overridden'; readonly reason: string };

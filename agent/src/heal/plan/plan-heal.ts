@@ -3,6 +3,7 @@
  * lists any problems that cannot be fixed yet. Rules are evaluated in order until one returns a step or blocks the
  * remaining rules.
  */
+
 import { formatGuardReasons, type WaitCause, type WaitReason, type WaitRule } from '@etcd-agent/protocol';
 import { isStartRequested } from './conditions.js';
 import { accessDeniedRule, blockIfAccessDenied } from './guards/access-rules.js';
@@ -14,6 +15,7 @@ import {
   guardPause,
   repairStartGuards,
 } from './guards/guards.js';
+import { compareLogIfDue } from './guards/last-copy.js';
 import { moveSlowLeaderRule } from './latency/move-slow-leader.js';
 import { slowMemberRule } from './latency/slow-rules.js';
 import {
@@ -28,7 +30,7 @@ import { stoppedForDefragRule } from './maintenance/offline-defrag.js';
 import { compactHistoryRule, disarmNoSpaceRule, quotaFullRule } from './maintenance/quota-rules.js';
 import type { ObservedState } from './observed-state.js';
 import { continueRepair } from './repair/continue-repair.js';
-import { damagedDatabaseRule } from './repair/database-rules.js';
+import { damagedDatabaseRule, writesLostRule } from './repair/database-rules.js';
 import { lowDiskSpaceRule } from './repair/disk-rules.js';
 import { dataDisputedRule, membersDivergedRule } from './repair/divergence-rules.js';
 import {
@@ -38,17 +40,18 @@ import {
   promoteLearnerRule,
   restartHungEtcdRule,
   restoreFilesRule,
-  startEtcdRule,
   wrongAddressRule,
 } from './repair/local-member-rules.js';
 import { memberRecordsRule } from './repair/member-record-rules.js';
 import { fenceRule, operationInProgressRule, stopPreviousClusterRule } from './repair/operation-rules.js';
-import { type RejoinEvidence, rejoinRules } from './repair/rejoin-evidence.js';
+import { isReplacementRequested, type RejoinEvidence, rejoinRules } from './repair/rejoin-evidence.js';
+import { startEtcdRule } from './repair/start-rules.js';
 import {
   blockOutcome,
   type HealDecision,
   type HealOutcome,
   type HealStep,
+  isCheck,
   noAction,
   reportOutcome,
   stepOutcome,
@@ -83,6 +86,7 @@ export const healRules: Readonly<Record<string, Rule>> = {
   adoptMember: adoptMemberRule,
   restoreFiles: restoreFilesRule,
   membersDiverged: membersDivergedRule,
+  writesLost: writesLostRule,
   ...Object.fromEntries(
     Object.entries(rejoinRules).map(([rule, find]): [string, Rule] => [
       rule,
@@ -148,7 +152,7 @@ function intentOf({ journal }: ObservedState, wantsRejoin: boolean): HealPlan['i
  * These rules apply even while healing is paused, because an old cluster and its replacement must never serve clients
  * at the same time.
  */
-const servesAbandoned = ['fence', 'stopFormer'];
+const servesAbandoned = ['fence', 'stopFormer', 'writesLost'];
 
 /**
  * Steps that may be needed to start etcd. `adoptMember` is needed after a manual member replacement. `restoreFiles`
@@ -159,13 +163,13 @@ const startsIt: readonly HealStep['kind'][] = ['adoptMember', 'restoreFiles', 's
 /**
  * If healing is paused or `healing.mode` is `watch`, reports the planned step instead of running it. Even then, the
  * agent still:
+ * - replaces the member at an operator's request
  * - continues a repair that has already removed the old member
  * - checks the WAL, and starts etcd at boot or at an operator's request
  * - stops etcd if its cluster has been replaced
  */
 function unlessBlocked(observed: ObservedState, outcome: HealOutcome): HealOutcome {
-  if (outcome.kind !== 'step' || observed.journal !== undefined || outcome.step.kind === 'checkDisk')
-    return outcome;
+  if (outcome.kind !== 'step' || observed.journal !== undefined || isCheck(outcome.step)) return outcome;
   if (startsIt.includes(outcome.step.kind) && isStartRequested(observed)) return outcome;
   if (servesAbandoned.includes(outcome.rule)) return outcome;
   const changing = startsIt.includes(outcome.step.kind) ? [] : peersInTransition(observed);
@@ -175,6 +179,8 @@ function unlessBlocked(observed: ObservedState, outcome: HealOutcome): HealOutco
       `would run ${outcome.step.kind} (${outcome.why}); the cluster is moving to a new coordinator, and ${changing.join(', ')} cannot be reached or has already been taken`,
       outcome.evidence,
     );
+  // `repairStartGuards` has decided whether the pause and the mode apply.
+  if (outcome.step.kind === 'beginRepair') return outcome;
   const pause = guardPause(observed);
   const why = pause.ok
     ? observed.policy.mode === 'watch'
@@ -206,18 +212,23 @@ function peersInTransition({ isReenrolled, peers, localNode }: ObservedState): s
     .map(({ node }) => node);
 }
 
+/** The only way to begin a replacement, whichever rule found the evidence. */
 function begin(
-  rule: WaitRule,
+  finder: WaitRule,
   observed: ObservedState,
   { oldId, why, evidence, alarmed }: RejoinEvidence,
 ): HealOutcome {
-  const failed = failedGuards(repairStartGuards(observed, oldId, alarmed));
+  const rule = isReplacementRequested(observed) ? 'replaceMember' : finder;
+  const failed = failedGuards(repairStartGuards(observed, { rule, oldId, alarmed }));
+  const isOtherwiseReady = failed.every(({ guard }) => guard === 'lastCopy');
+  const comparison = compareLogIfDue(rule, observed, isOtherwiseReady);
+  if (comparison !== undefined) return comparison;
   if (failed.length === 0) return stepOutcome(rule, { kind: 'beginRepair', oldId }, why, evidence);
-  const runsOn = rule === 'rejoinHashDiffers' || rule === 'replaceMember';
+  const runsOn = finder === 'rejoinHashDiffers' || finder === 'replaceMember';
   // Notify the other agents that this node intends to rejoin, unless a failed safety check requires operator action.
   const isTransient = areGuardsTransient(failed);
   const waits = blockOutcome(
-    `${rule}/${guardFailureCause(failed, observed)}`,
+    `${rule}/${guardFailureCause(failed)}`,
     `${why}; ${formatGuardReasons(failed)}`,
     evidence,
     isTransient,

@@ -1,4 +1,5 @@
 /** Healing steps. Each is plain JSON, so it can be printed, stored and compared. */
+
 import type { Alarm, MemberId } from '@etcd-agent/etcd';
 import type {
   DecisionEvidence,
@@ -8,6 +9,7 @@ import type {
   WaitReason,
   WaitRule,
 } from '@etcd-agent/protocol';
+import type { DataPermit } from '../../host/plan/data-use.js';
 
 export type HealStep =
   /** Start a repair journal that records which member to replace and which directory to quarantine. */
@@ -22,11 +24,12 @@ export type HealStep =
    */
   | { readonly kind: 'stopVoter' }
   | { readonly kind: 'removeMember'; readonly id: MemberId }
-  | { readonly kind: 'quarantineData' }
+  /** If `keep` is set, the quarantine is never pruned. */
+  | { readonly kind: 'quarantineData'; readonly keep?: true }
   | { readonly kind: 'addMember'; readonly role: 'voter' | 'learner' }
   /** Reuse a learner or unstarted member that was already added for this node, instead of adding a new member. */
   | { readonly kind: 'adoptEntry'; readonly id: MemberId }
-  | { readonly kind: 'startJoin'; readonly id: MemberId }
+  | { readonly kind: 'startJoin'; readonly id: MemberId; readonly permit: DataPermit<'join'> }
   /** Remove a new member that failed to join, so that the join can be retried. */
   | { readonly kind: 'takeBack'; readonly id: MemberId }
   /**
@@ -42,7 +45,10 @@ export type HealStep =
   | { readonly kind: 'adoptMember'; readonly id: MemberId }
   /** Check for lost entries by comparing the end of the WAL with the raft positions that the agents have recorded. */
   | { readonly kind: 'checkDisk' }
-  | { readonly kind: 'startEtcd' }
+  /** Check that the cluster has the entries of the local WAL. `checkDisk` includes this. */
+  | { readonly kind: 'compareLog' }
+  | { readonly kind: 'startEtcd'; readonly permit: DataPermit<'boot' | 'repair'> }
+  /** Kill etcd. The service manager then applies the checks that follow a crash. */
   | { readonly kind: 'restartEtcd' }
   | { readonly kind: 'restoreFiles' }
   | { readonly kind: 'disarm'; readonly alarms: readonly Alarm[] }
@@ -67,6 +73,11 @@ export type HealStep =
   | { readonly kind: 'defragment'; readonly peer?: string }
   /** Find the key prefixes that hold the most data. */
   | { readonly kind: 'measurePrefixes' };
+
+/** A check changes nothing, so it needs no event, and also runs during a pause. */
+export function isCheck({ kind }: HealStep): boolean {
+  return kind === 'checkDisk' || kind === 'compareLog';
+}
 
 /** A step, with the rule that produced it, the reason and the supporting evidence. */
 export interface HealDecision {

@@ -1,7 +1,9 @@
 /** Runs healing steps against a fake node and a fake cluster. */
+
 import type { EventLog } from '../../host/state/events.js';
 import type { RepairJournal } from '../../host/state/repair-journal.js';
 import type { StoredIdentity } from '../../host/state/store.js';
+import { fakeGate } from '../../member/testing/fake-gate.js';
 import { FakeNode } from '../../member/testing/fake-node.js';
 import type { HealAssessment } from '../assessment.js';
 import { executeHeal, type HealStepContext, healExecutors } from '../execute/execute-heal.js';
@@ -60,10 +62,12 @@ export class StepFixture extends FakeNode {
       decision: assessment.plan.decision!,
       maintenance: this.maintenance,
       transfers: this.transfers,
+      gate: fakeGate(),
       offline: {} as OfflineDefrag,
       credentials: { ca: '', cert: '', key: '' },
       wake() {},
       async checkDisk() {},
+      async compareLog() {},
       onStart: () => {
         this.isStartReported = true;
       },

@@ -40,6 +40,8 @@ const healStateSchema = z.strictObject({
   fencedBy: z.int().optional(),
   /** An operator's request to replace this node's member. */
   order: z.strictObject({ by: z.string(), at: z.iso.datetime() }).optional(),
+  /** When the member failed after its last repair. Set only if that failure stopped the automatic repairs. */
+  relapsedAt: z.iso.datetime().optional(),
   history: z
     .array(
       z.strictObject({

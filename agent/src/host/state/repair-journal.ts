@@ -32,8 +32,10 @@ export const repairJournalSchema = z.strictObject({
   oldId: id,
   /** The directory to quarantine, identified by device and inode. Null if there was no directory. */
   condemned: z.strictObject({ path: z.string(), dev: z.number(), ino: z.number() }).nullable(),
-  /** Paths of the data directories that this repair has quarantined, oldest first. */
+  /** Paths of the data directories that this repair has quarantined and that may be pruned, oldest first. */
   quarantines: z.array(z.string()).max(50),
+  /** Set if the old member's keys differ from the others', and may be the correct ones. */
+  keepsData: z.literal(true).optional(),
   /** The member ID returned by `member add`. */
   newId: id.optional(),
   /**

@@ -3,19 +3,14 @@
 import { readFile, stat } from 'node:fs/promises';
 import { checkDatabase, type DatabaseVerdict, type ReadAt } from '@etcd-agent/etcd';
 import {
-  damageOverrideFile,
   databaseCheckKillSeconds,
-  databaseCheckPaths,
   databaseCheckSeconds,
   describeProgramResult,
-  type EtcdUnit,
-  linuxFiles,
   readChunks,
   withFileReader,
 } from '@etcd-agent/platform';
 import * as z from 'zod';
 import { enableOptimizer, runInWorker, serveJob } from '../../host/worker-process.js';
-import { databasePath } from './read-database.js';
 
 /** Up to this size, the check takes less time than starting a worker. */
 const inProcessBytesMax = 4 * 1024 ** 2;
@@ -52,24 +47,6 @@ export async function checkDatabaseFile(path: string): Promise<DatabaseVerdict> 
 export function runDatabaseWorker(): Promise<void> {
   enableOptimizer();
   return serveJob(({ path }: { path: string }) => scan(path));
-}
-
-/** The `process` service manager's equivalent of `recheck_database` in the systemd unit's script. */
-export async function databaseRestartBlocker({
-  dataDir,
-  diskVerifiedFile,
-}: EtcdUnit): Promise<string | undefined> {
-  if (await linuxFiles.exists(damageOverrideFile(dataDir)).catch(() => false)) return undefined;
-  const verdict = await checkDatabaseFile(databasePath(dataDir));
-  if (verdict.kind === 'damaged') return `the database is damaged: ${verdict.reason}`;
-  if (diskVerifiedFile !== undefined)
-    await linuxFiles
-      .writeAtomic(databaseCheckPaths(diskVerifiedFile).verdict, JSON.stringify(verdict), {
-        mode: 0o644,
-        volatile: true,
-      })
-      .catch(() => {});
-  return undefined;
 }
 
 async function scan(path: string): Promise<DatabaseVerdict> {

@@ -25,6 +25,7 @@ import { HealStore } from '../../host/state/heal-store.js';
 import { AgentStore } from '../../host/state/store.js';
 import { linuxSystemPorts } from '../../linux-host.js';
 import { quarantine, startEtcd } from '../service/start-etcd.js';
+import { permitAnyStart } from '../testing/fake-gate.js';
 import { claimDataDir, classifyDataDir, quarantineDataDir, readWal } from './data-dir.js';
 
 // These tests use the real file system. They do not involve etcd, so the service manager is a stub that counts calls.
@@ -180,16 +181,16 @@ describe('starting etcd', () => {
     const record = (await host.store.dataDirRecord())!;
     await host.store.saveDataDirRecord({ ...record, stage: 'begun' });
     const awaitsRepair = { kind: 'refused', hint: expect.stringContaining('coordinator explain') };
-    await expect(startEtcd(host, incarnationId)).rejects.toMatchObject(awaitsRepair);
+    await expect(startEtcd(host, incarnationId, permitAnyStart)).rejects.toMatchObject(awaitsRepair);
     rmSync(dataDir(), { recursive: true });
-    await expect(startEtcd(host, incarnationId)).rejects.toMatchObject(awaitsRepair);
+    await expect(startEtcd(host, incarnationId, permitAnyStart)).rejects.toMatchObject(awaitsRepair);
     expect(started).toBe(0);
     expect(await linuxFiles.exists(host.paths.firstStartPermit)).toBe(false);
   });
 
   it('is refused if the request is for a different cluster bootstrap than the node is configured for', async () => {
     await host.store.saveSpec(spec());
-    await expect(startEtcd(host, otherIncarnationId)).rejects.toMatchObject({
+    await expect(startEtcd(host, otherIncarnationId, permitAnyStart)).rejects.toMatchObject({
       kind: 'refused',
       message: expect.stringContaining(otherIncarnationId),
       hint: expect.stringContaining('coordinator bootstrap'),
@@ -199,7 +200,7 @@ describe('starting etcd', () => {
 
   it('on an empty data directory writes the file that permits this member ID to start without data', async () => {
     await host.store.saveSpec(spec());
-    await startEtcd(host, incarnationId);
+    await startEtcd(host, incarnationId, permitAnyStart);
     expect(started).toBe(1);
     expect(readFileSync(host.paths.firstStartPermit, 'utf8')).toBe(`${spec().memberId}\n`);
     expect(readFileSync(host.paths.etcdConf, 'utf8')).toContain('ETCD_INITIAL_CLUSTER_STATE="new"');
@@ -244,9 +245,9 @@ describe('quarantining a data directory', () => {
     writeFileSync(join(dataDir(), 'something'), 'kept');
     await quarantine(host, incarnationId);
     const awaitsReset = { kind: 'refused', hint: expect.stringContaining('coordinator bootstrap --reset') };
-    await expect(startEtcd(host, incarnationId)).rejects.toMatchObject(awaitsReset);
+    await expect(startEtcd(host, incarnationId, permitAnyStart)).rejects.toMatchObject(awaitsReset);
     await quarantine(host, incarnationId);
-    await expect(startEtcd(host, incarnationId)).rejects.toMatchObject(awaitsReset);
+    await expect(startEtcd(host, incarnationId, permitAnyStart)).rejects.toMatchObject(awaitsReset);
     expect(started).toBe(0);
   });
 

@@ -1,6 +1,7 @@
 import { chmodSync, existsSync, readdirSync, renameSync, statSync, symlinkSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
+import { testPermit } from '../testing/fake-gate.js';
 import { FakeNode, readFile, writeFile } from '../testing/fake-node.js';
 import { trackSyncs } from '../testing/track-syncs.js';
 import { linuxDatabaseFile as database } from './replace-database.js';
@@ -20,10 +21,16 @@ function defragment({ before = ':', after = ':' } = {}) {
   const tool = join(node.root, 'etcdutl');
   const rewrite = 'read keys <db; printf "compact $keys" >new; mv new db';
   writeFile(tool, `#!/bin/sh\ncd "\${2#*=}/member/snap" || exit 9\n${before}\n${rewrite}\n${after}\n`, 0o755);
-  return database.defragment(node.host, tool, node.dataDir, {
-    timeoutMs: 60_000,
-    signal: new AbortController().signal,
-  });
+  return database.defragment(
+    node.host,
+    tool,
+    node.dataDir,
+    {
+      timeoutMs: 60_000,
+      signal: new AbortController().signal,
+    },
+    testPermit('defrag'),
+  );
 }
 
 it('the database is replaced only in the final step, by a synced copy with the same mode', async () => {
@@ -84,7 +91,7 @@ it.each(['stage', 'discardCopy'] as const)(
 
 it('only a leftover db.tmp is deleted before an online defragmentation', async () => {
   writeFile(`${node.database}.tmp`);
-  await database.beforeOnline(node.dataDir);
+  await database.beforeOnline(node.dataDir, testPermit('defrag'));
   expect(readdirSync(join(node.dataDir, 'member/snap'))).toEqual(['db']);
 });
 

@@ -23,7 +23,7 @@ import { findRestoreTool, restoreEnvironment } from '../binary/restore-tool.js';
 import { checkDatabaseFile } from './check-database-file.js';
 import { databasePath } from './read-database.js';
 
-export const linuxDatabaseFile: DatabaseFileOperations = {
+export const linuxDatabaseFile: Omit<DatabaseFileOperations, 'checkRunning'> = {
   check: checkDatabaseFile,
 
   async findTool(host, dataDir) {

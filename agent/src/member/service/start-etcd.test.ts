@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { journal, testMemberId } from '../../heal/plan/testdata/observed-states.js';
 import { recordDataDir } from '../data/data-dir.js';
+import { fakeGate, permitAnyStart } from '../testing/fake-gate.js';
 import { FakeNode, otherBootstrapId, readFile, writeFile } from '../testing/fake-node.js';
 import { quarantine, startEtcd } from './start-etcd.js';
 
@@ -35,7 +36,7 @@ describe('starting etcd', () => {
   ])('permits %s to start without data', async (_, arrange) => {
     await arrange();
     node.useWalDisk();
-    await startEtcd(node.host, bootstrapId, async () => 'there is no WAL to check');
+    await startEtcd(node.host, bootstrapId, permitAnyStart);
     expect([node.service, node.isEnabled, await stage()]).toEqual(['active', true, 'claimed']);
     expect(markers()).toHaveLength(2);
     expect(readFile(node.paths.etcdConf)).toMatch(/CLUSTER_STATE="?new/);
@@ -46,7 +47,7 @@ describe('starting etcd', () => {
     node.writeData();
     node.useWalDisk();
     node.queueStartJob();
-    await startEtcd(node.host, bootstrapId);
+    await startEtcd(node.host, bootstrapId, permitAnyStart);
     expect((await node.host.services.observe()).kind).toBe('active');
     expect(markers()).toEqual([node.paths.diskVerified]);
     expect(existsSync(`${node.dataDir}/member/wal-parent/wal`)).toBe(true);
@@ -54,7 +55,7 @@ describe('starting etcd', () => {
 
   it.each(['active', 'activating'] as const)('changes nothing if etcd is %s', async (kind) => {
     node.service = kind;
-    expect(await startEtcd(node.host, bootstrapId)).toEqual({ started: false });
+    expect(await startEtcd(node.host, bootstrapId, permitAnyStart)).toEqual({ started: false });
     expect(markers()).toEqual([]);
   });
 
@@ -90,7 +91,8 @@ describe('starting etcd', () => {
     ['the WAL fails its check', () => node.writeData()],
   ])('is refused if %s', async (_, arrange) => {
     await arrange();
-    const check = async () => (existsSync(node.segment) ? 'it is behind' : undefined);
+    const isRefused = existsSync(node.segment) || existsSync(node.paths.repair);
+    const check = () => fakeGate(() => (isRefused ? 'refused' : undefined)).permitStart('plannedRestart');
     await expect(startEtcd(node.host, bootstrapId, check)).rejects.toMatchObject({ kind: 'refused' });
     expect([node.service, markers()]).toEqual(['inactive', []]);
   });

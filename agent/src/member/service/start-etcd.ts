@@ -2,9 +2,11 @@
  * Starts etcd and enforces the main safety rule: a member may start with an empty data directory only once per cluster
  * bootstrap. The agent authorizes that start by writing a marker file, the first-start permit.
  */
+
 import { observeUntil } from '@etcd-agent/platform';
-import { Fault } from '@etcd-agent/protocol';
+import { Fault, type MemberSpec } from '@etcd-agent/protocol';
 import { type AgentHost, etcdAccount } from '../../host/agent-host.js';
+import type { DataPermit, StartReason } from '../../host/plan/data-use.js';
 import { effectiveSpec } from '../config/effective-spec.js';
 import { installConf } from '../config/etcd-files.js';
 import { claimDataDir, classifyDataDir, quarantineDataDir, recordDataDir } from '../data/data-dir.js';
@@ -14,6 +16,8 @@ import { immediateKillMs } from './stop-deadlines.js';
 
 /** How long to wait for etcd to launch after the service manager has accepted the start request. */
 const startMsMax = 5_000;
+
+export type ObtainPermit = (spec: MemberSpec) => Promise<DataPermit<StartReason>>;
 
 /**
  * Starts etcd using the stored member spec, and returns once the service manager accepts the request. Does nothing if
@@ -25,11 +29,8 @@ const startMsMax = 5_000;
 export async function startEtcd(
   host: AgentHost,
   incarnationId: string,
-  /**
-   * Callback that returns a reason not to start etcd with the existing WAL, or undefined to allow the start. One such
-   * reason is that the WAL is behind the raft position that other agents recorded for this member.
-   */
-  findBlocker: () => Promise<string | undefined> = async () => undefined,
+  /** Throws a Fault if etcd must not start. */
+  obtainPermit: ObtainPermit,
 ): Promise<{ started: boolean }> {
   const { store, files, services, paths } = host;
   const spec = await effectiveSpec(host);
@@ -42,14 +43,7 @@ export async function startEtcd(
   }
   const state = await services.observe();
   if (state.kind === 'active' || state.kind === 'activating') return { started: false };
-  const [repair, memory] = await Promise.all([host.heal.journal(), host.heal.read()]);
-  if (repair?.bootstrapId === incarnationId) {
-    throw new Fault(
-      'refused',
-      `this node is being repaired (${repair.stage}); the repair will start etcd`,
-      `coordinator explain ${spec.node}`,
-    );
-  }
+  const memory = await host.heal.read();
   const record = await store.dataDirRecord();
   const view = await classifyDataDir(files, spec.etcd, { record, spec });
   const hasWal = view.kind === 'ours' && view.wal.kind === 'present';
@@ -64,6 +58,9 @@ export async function startEtcd(
           : `The agent will remove and re-add the member: coordinator explain ${spec.node}`,
       );
     }
+  }
+  const permit = await obtainPermit(spec);
+  if (!hasWal) {
     await requireWalDisk(host, spec);
     const owner = await etcdFileOwner(host);
     await claimDataDir(host, spec, owner);
@@ -71,28 +68,21 @@ export async function startEtcd(
     await installConf(host, spec, 'new');
     await writeForThisBoot(host, paths.firstStartPermit, spec.memberId);
   }
-  const why = hasWal ? await findBlocker() : undefined;
-  if (why !== undefined)
-    throw new Fault(
-      'refused',
-      `cannot start ${spec.node} with its existing data: ${why}`,
-      `coordinator explain ${spec.node}`,
-    );
   await linkExistingWal(files, spec.etcd);
   await recordFileSystems(host, spec.etcd);
-  await markDiskVerified(host);
   await services.enable();
-  await services.start();
-  await waitForStartJob(host);
+  await launchEtcd(host, permit);
   return { started: true };
 }
 
 /**
- * Writes the `diskVerified` marker file, which allows the service manager to start etcd. The marker is not valid after
- * a reboot.
+ * The only way for the agent to start etcd. It writes the `diskVerified` marker file, without which the service manager
+ * refuses the start.
  */
-export async function markDiskVerified(host: AgentHost): Promise<void> {
+export async function launchEtcd(host: AgentHost, _permit: DataPermit<StartReason>): Promise<void> {
   await writeForThisBoot(host, host.paths.diskVerified, await host.machine.bootId());
+  await host.services.start();
+  await waitForStartJob(host);
 }
 
 /** Writes a marker file. No fsync is needed, because the marker is valid only until the next reboot. */
@@ -108,7 +98,7 @@ async function writeForThisBoot(
 
 // Waits for systemd to run the queued start job. Until then, the unit is still inactive, so the agent would conclude
 // that etcd had stopped and delete the first-start permit too early.
-export async function waitForStartJob({ services, clock }: AgentHost): Promise<void> {
+async function waitForStartJob({ services, clock }: AgentHost): Promise<void> {
   const atRest = ['inactive', 'conditionFailed', 'failed'];
   await observeUntil(
     () => services.observe(),

@@ -38,7 +38,9 @@ export async function revertMember(
   // Mark this rollback step as done even if a safety check prevents etcd from starting. The healing loop takes over in
   // that case.
   try {
-    await startEtcd(host, spec.cluster.bootstrapId, () => healer.startBlockerWithDatabase());
+    await startEtcd(host, spec.cluster.bootstrapId, (current) =>
+      healer.gate.permitStart('plannedRestart', current),
+    );
   } finally {
     await reverted();
     onStart();

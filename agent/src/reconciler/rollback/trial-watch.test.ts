@@ -7,6 +7,7 @@ import { member, observed, stoppedState, testMemberId } from '../../heal/plan/te
 import { discardedEvents, StepFixture } from '../../heal/testing/step-fixture.js';
 import type { ConfigTrial } from '../../host/state/store.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
+import { fakeGate } from '../../member/testing/fake-gate.js';
 import { readFile, writeFile } from '../../member/testing/fake-node.js';
 import { ConfigTrialWatch } from './trial-watch.js';
 
@@ -30,7 +31,7 @@ beforeEach(async () => {
     events: discardedEvents,
     spec: () => effectiveSpec(node.host),
     lastAssessment: () => last,
-    startBlockerWithDatabase: async () => startBlocker,
+    gate: fakeGate(() => startBlocker),
     get nowMs() {
       return node.nowMs;
     },

@@ -133,7 +133,8 @@ async function install({ host, reconciler }: RpcCallContext, issued: IssuedCerti
       'certificateEnds',
       'restarting etcd because the CA it loaded has expired',
     );
-    await restartEtcd(host, reconciler, spec);
+    // A restore cannot finish with an expired CA, so it must not block this restart.
+    await restartEtcd(host, reconciler, spec, spec.hold && { reason: 'restoreUndo' });
   }
 }
 

@@ -1,6 +1,6 @@
 /**
  * RPC handlers for healing. They accept operator requests and report status and events to the coordinator and other
- * agents. Operator requests must pass the same safety checks as automatic repairs.
+ * agents. Operator requests must pass the same quorum guards as automatic repairs.
  */
 
 import { memberId } from '@etcd-agent/etcd';
@@ -12,11 +12,12 @@ import type { Healer } from '../../heal/healer.js';
 import { disputeFile } from '../../heal/observe/checks/vote-records.js';
 import { localMemberId } from '../../heal/plan/conditions.js';
 import { failedGuards, repairStartGuards } from '../../heal/plan/guards/guards.js';
+import { compareLogIfDue, describeLoss } from '../../heal/plan/guards/last-copy.js';
 import { healStatus, peerView } from '../../heal/views.js';
 import type { RepairJournal } from '../../host/state/repair-journal.js';
-import { committedEntryDigest } from '../../member/data/committed-entry.js';
 import { recordFileSystems, requireWalDisk } from '../../member/data/file-systems.js';
 import { independentLocalMember } from '../../member/data/independence.js';
+import { logEntryDigest } from '../../member/data/log-entry.js';
 import { unlessStalled } from '../../report/stalled-disk/unless-stalled.js';
 import { waitForSafetyChecks } from '../await-guards.js';
 import type { RpcCallContext } from '../call-context.js';
@@ -67,7 +68,7 @@ export const healHandlers: RpcHandlers<HealMethods, RpcCallContext> = {
   async 'peer.logEntry'({ index }, { host }) {
     const spec = await host.store.spec();
     if (spec === undefined) return { digest: null };
-    return { digest: await committedEntryDigest(host.files, spec.etcd.dataDir, index) };
+    return { digest: await logEntryDigest(host.files, spec.etcd.dataDir, index) };
   },
 
   'peer.reportClone': async (_params, { caller, clones }) => ({
@@ -159,7 +160,9 @@ export const healHandlers: RpcHandlers<HealMethods, RpcCallContext> = {
       await healer.events.record('operator', 'replaceMember', `requested by ${by}`);
       healer.wake();
     }
-    return { guards, steps: repairSteps, accepted };
+    const loss = describeLoss(observed);
+    const notices = loss === undefined ? [] : [{ guard: 'discardsWrites', ok: true, reason: loss }];
+    return { guards: [...guards, ...notices], steps: repairSteps, accepted };
   },
 
   'disk.damage': (_params, { host, reconciler }) => findDataDamage(host, reconciler.healer),
@@ -184,12 +187,17 @@ export const healHandlers: RpcHandlers<HealMethods, RpcCallContext> = {
 };
 
 async function checkReplacement(healer: Healer) {
-  const assessment = await healer.assess();
+  let assessment = await healer.assess();
+  if (assessment !== undefined && compareLogIfDue('replaceMember', assessment.observed, false)) {
+    await healer.compareLog(assessment);
+    assessment = await healer.assess();
+  }
   if (assessment === undefined)
     throw new Fault('refused', 'this node has not been configured yet', 'coordinator bootstrap');
   const { observed } = assessment;
   if (observed.journal !== undefined) throw repairInProgressFault(observed.journal);
-  return { observed, guards: [...repairStartGuards(observed, localMemberId(observed), false)] };
+  const replacement = { rule: 'replaceMember', oldId: localMemberId(observed), alarmed: false } as const;
+  return { observed, guards: repairStartGuards(observed, replacement) };
 }
 
 function repairInProgressFault({ stage }: RepairJournal): Fault {

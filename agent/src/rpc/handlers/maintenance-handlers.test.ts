@@ -5,7 +5,7 @@ test('an online defragmentation is not treated as a hang, starts without db.tmp 
   const state = { toleratedMs: undefined, hasLeftover: true, isSynced: false };
   const expectUnresponsive = (pause?: { forMs: number }) =>
     Object.assign(state, { toleratedMs: pause?.forMs });
-  const { host, call, spec } = fakeAgent({ healer: { expectUnresponsive } });
+  const { host, call, spec } = fakeAgent({ healer: { expectUnresponsive, assess: async () => ({}) } });
   const database = {
     beforeOnline: async () => Object.assign(state, { hasLeftover: false }),
     afterOnline: async () => Object.assign(state, { isSynced: true }),

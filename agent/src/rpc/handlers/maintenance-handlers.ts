@@ -99,13 +99,16 @@ export const maintenanceHandlers: RpcHandlers<MaintenanceMethods, RpcCallContext
   async 'defrag.announce'({ forMs, by }, { host, reconciler: { healer } }) {
     const spec = await healer.spec();
     if (spec === undefined) throw missingSpecFault();
-    healer.expectUnresponsive(
-      forMs === 0 ? undefined : { what: `the defragmentation started by ${by}`, forMs },
-    );
     const { dataDir } = spec.etcd;
-    if (forMs === 0) await host.database.afterOnline(dataDir);
-    else {
-      await host.database.beforeOnline(dataDir);
+    if (forMs === 0) {
+      healer.expectUnresponsive(undefined);
+      await host.database.afterOnline(dataDir);
+    } else {
+      const assessment = await healer.assess();
+      if (assessment === undefined) throw missingSpecFault();
+      const permit = await healer.gate.permitOnlineDefrag(assessment, spec.node);
+      healer.expectUnresponsive({ what: `the defragmentation started by ${by}`, forMs });
+      await host.database.beforeOnline(dataDir, permit);
       const message = `clients of this member pause during the online defragmentation started by ${by}`;
       await healer.events.record('operator', 'defragment', message);
     }

@@ -3,6 +3,7 @@
 import * as etcd from '@etcd-agent/etcd';
 import { afterEach, expect, it, vi } from 'vitest';
 import * as binaries from '../../member/install/activate-binary.js';
+import { fakeGate } from '../../member/testing/fake-gate.js';
 import type { RpcCallContext } from '../call-context.js';
 import { fakeAgent, restoreOperation } from '../testing/fake-agent.js';
 import { operationHandlers } from './operation-handlers.js';
@@ -82,10 +83,12 @@ it('the etcd binary is not switched for another operation', async () => {
 const { id, command, nodes } = restoreOperation;
 
 it.each([
-  ['a restore', 'startBlocker', restoreOperation],
-  ['an undo', 'startBlockerWithDatabase', { kind: 'undo', id, command, nodes, of: id }],
+  ['a restore', 'restore', restoreOperation],
+  ['an undo', 'restoreUndo', { kind: 'undo', id, command, nodes, of: id }],
 ] as const)('%s does not start etcd if %s reports a problem', async (_, check, hold) => {
-  const { fake, host, call, spec } = fakeAgent({ healer: { [check]: async () => 'it is damaged' } });
+  const { fake, host, call, spec } = fakeAgent({
+    healer: { gate: fakeGate((reason) => (reason === check ? 'it is damaged' : undefined)) },
+  });
   await host.store.saveSpec({ ...spec, hold });
   await expect(call('operation.start', { operation: id })).rejects.toThrow('it is damaged');
   expect(fake.running).toBeUndefined();

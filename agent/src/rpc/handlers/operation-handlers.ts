@@ -73,11 +73,8 @@ export const operationHandlers: RpcHandlers<OperationMethods, RpcCallContext> = 
     step(context, 'start', operation, async () => {
       const { host, reconciler } = context;
       clearAuthTokens();
-      const { healer } = reconciler;
-      // Other operations install a snapshot, which has been checked already.
-      const isUndo = (await host.store.spec())?.hold?.kind === 'undo';
-      const end = await startForOperation(host, operation, () =>
-        isUndo ? healer.startBlockerWithDatabase() : healer.startBlocker(),
+      const end = await startForOperation(host, operation, (spec) =>
+        reconciler.healer.gate.permitStart(spec.hold?.kind === 'undo' ? 'restoreUndo' : 'restore', spec),
       );
       reconciler.onStart();
       return end;

@@ -1,9 +1,11 @@
 /** Calls the RPC handlers of an agent on a `FakeHost`. The member has data and is stopped, and no spec is stored. */
+
 import { randomUUID } from 'node:crypto';
 import type { AgentMethods, ClusterOperation, MemberSpec, RpcParams } from '@etcd-agent/protocol';
 import { fakeHost } from '../../adopt/testing/layouts.js';
 import { testIdentity } from '../../certificates/testing/test-pki.js';
 import { Mutex } from '../../host/mutex.js';
+import { fakeGate } from '../../member/testing/fake-gate.js';
 import type { RpcCallContext } from '../call-context.js';
 import { rpcHandlers } from '../handlers.js';
 
@@ -36,8 +38,7 @@ export function fakeAgent({ healer: overrides, ...components }: Record<string, o
   const mutex = new Mutex();
   const healer = {
     spec: () => host.store.spec(),
-    startBlocker: async () => undefined,
-    startBlockerWithDatabase: async () => undefined,
+    gate: fakeGate(),
     conditions: { find: () => undefined },
     events: { record: async () => {} },
     wake() {},

@@ -115,6 +115,11 @@ agent_is_installed() {
     systemctl show -p LoadState etcd-agent.service | grep -qv not-found
 }
 
+agent_reason() {
+    reason=\${reason:-$(systemctl show --value -p StatusText etcd-agent.service)}
+    printf %s "\${reason:-not responding}"
+}
+
 read_uptime() {
     IFS=. read -r now rest </proc/uptime
 }
@@ -122,6 +127,10 @@ read_uptime() {
 has_wal() {
     set -- "$wal_dir"/*.wal
     test -e "$1"
+}
+
+has_data() {
+    has_wal || test -e "$first_start_permit"
 }
 
 has_run_since_boot() {
@@ -178,9 +187,12 @@ refuse() {
 }
 
 require_data() {
-    has_wal || test -e "$first_start_permit" && return
+    has_data && return
     why="there is no write-ahead log in $wal_dir"
     mount='next: check that the data volume is mounted, then: systemctl start etcd'
+    if agent_runs; then
+        refuse "$why" "etcd-agent: $(agent_reason)" "$mount" 'if the data is lost: etcd-agent status'
+    fi
     if agent_is_installed; then
         refuse "$why" "$mount" 'if the data is lost, the agent replaces the member: systemctl start etcd-agent'
     fi
@@ -199,8 +211,7 @@ refuse_unverified() {
     esac
     anyway="if no other node has newer data and this one was not removed or replaced: $override"
     if agent_runs; then
-        reason=\${reason:-$(systemctl show --value -p StatusText etcd-agent.service)}
-        refuse "$why" "etcd-agent: \${reason:-not responding}" 'next: etcd-agent status' "$anyway"
+        refuse "$why" "etcd-agent: $(agent_reason)" 'next: etcd-agent status' "$anyway"
     fi
     if agent_is_installed; then
         refuse "$why" 'next: systemctl start etcd-agent; if that fails: etcd-agent status' "$anyway"
@@ -260,7 +271,7 @@ wait_for_agent() {
             silent_at=$((now + ${agentUnresponsiveSeconds}))
             if test "$now" -ge "$report_at"; then
                 printf 'etcd-agent: %s\\n' "$reason"
-                test "$verdict" = wait && echo "if no other node has newer data, skip the wait: $override"
+                test "$verdict" = wait && has_wal && echo "if no other node has newer data, skip the wait: $override"
                 report_at=$((now + ${reportSeconds}))
             fi
         fi
@@ -294,10 +305,11 @@ wait_at_boot() {
 obtain_verification() {
     rm -f "$blocked"
     resume_after_stop
+    # The agent may replace a member that has no data, and the repair then shares this start.
+    has_data || rm -f "$verified"
     recheck_database
     test -e "$verified" && return
     if has_run_since_boot; then
-        require_data
         agent_runs || refuse_unverified
     else
         agent_runs || test -s "$boot_permit" || refuse_unverified

@@ -10,6 +10,7 @@ export const causeNeedsOperator = {
   wanted: false,
   watched: false,
   notFlapping: true,
+  lastCopy: true,
   certificate: true,
   access: true,
   address: true,
@@ -24,9 +25,10 @@ export const causeNeedsOperator = {
   forecast: true,
   oldEntryGone: false,
   turn: false,
+  // Only older agents delay a repair.
+  coolDown: false,
 
   // Conditions that can block any self-healing rule.
-  coolDown: false,
   otherDisk: true,
   twoHosts: true,
   newCoordinator: true,

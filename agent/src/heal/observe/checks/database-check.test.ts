@@ -58,7 +58,10 @@ test('an override is reported while etcd runs, until its file is deleted', async
 
 test('an unknown verdict allows the start, and the member is then compared with the others', async () => {
   const { dir, database, onDoubt } = setUp(checkDatabaseFile);
-  expect(await database.run(dir, 60_000)).toEqual({ kind: 'accepted' });
+  expect(await database.run(dir, 60_000)).toEqual({
+    kind: 'accepted',
+    doubt: expect.stringContaining('header'),
+  });
   await database.observe(dir, observed().service, 7);
   expect(onDoubt).toHaveBeenCalledOnce();
 });

@@ -1,6 +1,6 @@
-/** Checks the database while etcd is stopped, and keeps the verdict for as long as the file is unchanged. */
+/** Checks the database, and keeps the verdict for as long as the file is unchanged. */
 
-import type { DatabaseVerdict } from '@etcd-agent/etcd';
+import type { DatabaseVerdict, EtcdConnection } from '@etcd-agent/etcd';
 import {
   damageOverrideFile,
   databaseCheckPaths,
@@ -9,17 +9,26 @@ import {
   shellWord,
 } from '@etcd-agent/platform';
 import type { AgentHost } from '../../../host/agent-host.js';
+import { Mutex } from '../../../host/mutex.js';
 import { readOptionalText } from '../../../host/read-optional-text.js';
 import { databaseVerdictSchema } from '../../../member/data/check-database-file.js';
 import { databasePath } from '../../../member/data/read-database.js';
 import { isStopped } from '../../plan/conditions.js';
 import type { DatabaseFacts, ServiceFacts } from '../../plan/observed-state.js';
 
+const runningCheckMsMax = 60_000;
+const unfinished: DatabaseVerdict = { kind: 'unknown', reason: 'the check did not finish' };
+
 interface Scan {
   /** Identifies the version of the file that was read. */
   readonly fileTag: string;
   readonly done: Promise<void>;
   verdict?: DatabaseVerdict;
+}
+
+interface RunningMember {
+  readonly connection: Omit<EtcdConnection, 'deadlineMs'>;
+  readonly fileBytes: number;
 }
 
 interface Listener {
@@ -32,6 +41,8 @@ export class DatabaseCheck {
   private scan: Scan | undefined;
   private pid: number | undefined;
   private runsOverridden = false;
+  private runningVerdict: DatabaseVerdict | undefined;
+  private readonly snapshots = new Mutex();
 
   constructor(
     private readonly host: AgentHost,
@@ -39,17 +50,41 @@ export class DatabaseCheck {
   ) {}
 
   /** Starts a check unless the file has had one, and waits up to `waitMs` for it. etcd must be stopped. */
-  async run(dataDir: string, waitMs: number): Promise<DatabaseFacts> {
+  async run(dataDir: string, waitMs: number, signal?: AbortSignal): Promise<DatabaseFacts> {
     const scan = await this.begin(dataDir);
-    if (scan.verdict === undefined) {
-      const finished = new AbortController();
-      const timeout = this.host.clock.sleep(waitMs, finished.signal).catch(() => {});
-      await Promise.race([scan.done, timeout]).finally(() => finished.abort());
-    }
-    return this.describe(scan, dataDir);
+    if (scan.verdict === undefined) await this.waitUpTo(waitMs, scan.done, signal);
+    return this.describe(scan.verdict, dataDir);
   }
 
-  /** Returns undefined while etcd runs, unless an operator has overridden the check. */
+  /**
+   * Checks a running member, and gives up after a minute.
+   * @param dataDir is given if the member is the local one, whose damage is then reported until etcd exits
+   */
+  async checkRunning(member: RunningMember | undefined, dataDir: string | undefined): Promise<DatabaseFacts> {
+    const known = dataDir === undefined ? undefined : await this.knownDamage(dataDir);
+    if (known !== undefined) return known;
+    if (member === undefined) return { kind: 'accepted', doubt: 'the member does not respond to the agent' };
+    const { host, pid } = this;
+    const check = this.snapshots.run(() =>
+      host.database.checkRunning(host, member.connection, member.fileBytes),
+    );
+    const verdict = (await this.waitUpTo(runningCheckMsMax, check)) ?? unfinished;
+    if (verdict.kind === 'damaged' && dataDir !== undefined && pid === this.pid) {
+      this.runningVerdict = verdict;
+      this.listener.onVerdict();
+    }
+    return this.describe(verdict, dataDir);
+  }
+
+  /** Returns the damage that the running etcd's database is known to have. */
+  async knownDamage(dataDir: string): Promise<DatabaseFacts | undefined> {
+    if (this.runningVerdict !== undefined) return this.describe(this.runningVerdict, dataDir);
+    this.runsOverridden &&= await this.isOverridden(dataDir);
+    const reason = `etcd runs on a damaged database, because ${damageOverrideFile(dataDir)} exists`;
+    return this.runsOverridden ? { kind: 'overridden', reason } : undefined;
+  }
+
+  /** Returns undefined while etcd runs, unless its database is known to be damaged. */
   async observe(
     dataDir: string,
     service: ServiceFacts,
@@ -60,11 +95,8 @@ export class DatabaseCheck {
       this.runsOverridden = true;
       await this.reportVerdictOfStart();
     }
-    if (!isStopped({ service })) {
-      this.runsOverridden &&= await this.isOverridden(dataDir);
-      const reason = `etcd runs on a damaged database, because ${damageOverrideFile(dataDir)} exists`;
-      return this.runsOverridden ? { kind: 'overridden', reason } : undefined;
-    }
+    if (!isStopped({ service })) return this.knownDamage(dataDir);
+    this.runningVerdict = undefined;
     const { scan } = this;
     if (scan === undefined) return { kind: 'notChecked' };
     // A file that keeps changing must not postpone the start forever.
@@ -72,7 +104,7 @@ export class DatabaseCheck {
       scan.verdict === undefined ||
       scan.verdict.kind === 'unknown' ||
       scan.fileTag === (await this.fileTag(dataDir));
-    return isCurrent ? this.describe(scan, dataDir) : { kind: 'notChecked' };
+    return isCurrent ? this.describe(scan.verdict, dataDir) : { kind: 'notChecked' };
   }
 
   private async begin(dataDir: string): Promise<Scan> {
@@ -93,10 +125,23 @@ export class DatabaseCheck {
     return scan;
   }
 
-  private async describe({ verdict }: Scan, dataDir: string): Promise<DatabaseFacts> {
+  private async waitUpTo<T>(ms: number, work: Promise<T>, signal?: AbortSignal): Promise<T | undefined> {
+    const finished = new AbortController();
+    const timeout = this.host.clock
+      .sleep(ms, AbortSignal.any([finished.signal, signal ?? finished.signal]))
+      .catch(() => {});
+    return Promise.race([work, timeout.then(() => undefined)]).finally(() => finished.abort());
+  }
+
+  private async describe(
+    verdict: DatabaseVerdict | undefined,
+    dataDir: string | undefined,
+  ): Promise<DatabaseFacts> {
     if (verdict === undefined) return { kind: 'checking' };
-    if (verdict.kind !== 'damaged') return { kind: 'accepted' };
+    if (verdict.kind === 'sound') return { kind: 'accepted', doubt: verdict.warnings[0] };
+    if (verdict.kind === 'unknown') return { kind: 'accepted', doubt: verdict.reason };
     const reason = `the database is damaged: ${verdict.reason}`;
+    if (dataDir === undefined) return { kind: 'damaged', reason, override: '' };
     if (await this.isOverridden(dataDir)) return { kind: 'overridden', reason };
     const start = this.host.services.kind === 'systemd' ? ' && systemctl start --no-block etcd' : '';
     return { kind: 'damaged', reason, override: `touch ${shellWord(damageOverrideFile(dataDir))}${start}` };
@@ -105,6 +150,7 @@ export class DatabaseCheck {
   /** Forgets the verdict, because the data has been moved aside. */
   forget(): void {
     this.scan = undefined;
+    this.runningVerdict = undefined;
   }
 
   private async reportVerdictOfStart(): Promise<void> {
@@ -126,7 +172,7 @@ export class DatabaseCheck {
     try {
       return databaseVerdictSchema.parse(JSON.parse(text));
     } catch {
-      return { kind: 'unknown', reason: 'the check did not finish' };
+      return unfinished;
     }
   }
 

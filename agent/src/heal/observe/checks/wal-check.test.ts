@@ -33,15 +33,10 @@ function damageThirdEntry(): void {
   );
 }
 
-it("a stopped member's WAL is compared with the recorded positions and with the running cluster", async () => {
+it("a stopped member's WAL is compared with the recorded positions", async () => {
   await check.read(node.spec);
-  expect(facts('3')).toMatchObject({ behind: false, comparison: { hadQuorum: false } });
+  expect(facts('3')).toMatchObject({ behind: false });
   expect(facts('4')).toMatchObject({ behind: true });
-  node.etcd.statuses[0] = { raftIndex: '2' };
-  await check.read(node.spec, await node.assess());
-  expect(facts('3')).toMatchObject({
-    comparison: { hadQuorum: true, lostWrites: expect.stringContaining('index 3') },
-  });
   damageThirdEntry();
   await check.read(node.spec);
   expect(facts('1')).toMatchObject({ behind: true, damaged: true });

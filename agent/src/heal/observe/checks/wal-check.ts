@@ -3,47 +3,38 @@
  * for this member. The check runs while etcd is stopped, and until it has joined a quorum.
  */
 import type { MemberId } from '@etcd-agent/etcd';
-import { FileError, ignoreErrors, shellWord } from '@etcd-agent/platform';
+import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import type { WalTracker } from '../../../member/data/wal-tracker.js';
-import type { DiskCheck, LogComparison } from '../../plan/observed-state.js';
+import type { DiskCheck } from '../../plan/observed-state.js';
 import type { ObservationHistory } from '../cluster/observation-history.js';
 import type { ClusterObservation } from '../cluster/observe-cluster.js';
 import { deriveDiskCheck } from '../derive-state.js';
 import { readWalEndPosition, type WalEndPosition } from '../local/local-facts.js';
-import { LostWritesCheck, type ServingCluster } from '../local/lost-writes.js';
 
 export interface CheckedWalEnd extends WalEndPosition {
   /** True if etcd has truncated its WAL and dropped entries that this agent had already seen. */
   readonly isCut: boolean;
-  readonly comparison?: LogComparison;
 }
 
 export class WalCheck {
   private last: (CheckedWalEnd & { readonly atMs: number }) | undefined;
   /** The WAL of this etcd process is known to reach at least this far. The PID is unknown before a start. */
   private reached: { readonly end: CheckedWalEnd; pid?: number; readonly isBehind?: boolean } | undefined;
-  private readonly lostWrites: LostWritesCheck;
 
   constructor(
     private readonly host: AgentHost,
     private readonly followedLog: WalTracker,
     private readonly observationHistory: ObservationHistory,
-  ) {
-    this.lostWrites = new LostWritesCheck(host);
-  }
+  ) {}
 
-  /** @param cluster is given if the other members have a quorum */
-  async read(spec: MemberSpec, cluster?: ServingCluster): Promise<CheckedWalEnd> {
+  async read(spec: MemberSpec): Promise<CheckedWalEnd> {
     const { memberId } = spec;
     const { dataDir } = spec.etcd;
     const end = await readWalEndPosition(this.host, dataDir);
     const isCut = await this.followedLog.isCut(dataDir, memberId as MemberId, end.damaged === true);
-    const lostWrites = await this.lostWrites.find(spec, end.commit ?? 0, cluster);
-    const override = `rm -f ${shellWord(this.host.paths.lostWrites)} && systemctl restart etcd-agent`;
-    const comparison = { hadQuorum: cluster !== undefined, lostWrites, override };
-    this.last = { ...end, isCut, comparison, atMs: this.host.clock.monotonicMs() };
+    this.last = { ...end, isCut, atMs: this.host.clock.monotonicMs() };
     this.reached = { end: this.last };
     return this.last;
   }
@@ -86,13 +77,12 @@ export class WalCheck {
   facts(memberId: string, observation: Pick<ClusterObservation, 'peers'>, nowMs: number): DiskCheck {
     const { last } = this;
     if (last === undefined) return { kind: 'notChecked' };
-    const check = deriveDiskCheck(
+    return deriveDiskCheck(
       last,
       nowMs - last.atMs,
       memberId,
       this.observationHistory.positions(),
       observation,
     );
-    return check.kind === 'checked' && last.comparison ? { ...check, comparison: last.comparison } : check;
   }
 }

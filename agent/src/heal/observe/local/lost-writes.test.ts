@@ -1,7 +1,8 @@
 import { rmSync } from 'node:fs';
 import type { ClusterId } from '@etcd-agent/etcd';
 import { beforeEach, expect, it } from 'vitest';
-import { committedEntryDigest } from '../../../member/data/committed-entry.js';
+import { logEntryDigest } from '../../../member/data/log-entry.js';
+import type { LogVerdict } from '../../plan/observed-state.js';
 import { peer, testMemberId, unreachablePeer } from '../../plan/testdata/observed-states.js';
 import { StepFixture } from '../../testing/step-fixture.js';
 import { LostWritesCheck } from './lost-writes.js';
@@ -17,23 +18,49 @@ beforeEach(() => {
   responses = { etcd0: 'same', etcd1: 'same' };
   node.host.peers.logEntry = async ({ name }, _identity, index) => {
     if (responses[name] === 'silent') throw new Error('timeout');
-    if (responses[name] === 'same') return committedEntryDigest(node.host.files, node.dataDir, index);
+    if (responses[name] === 'same') return logEntryDigest(node.host.files, node.dataDir, index);
     return responses[name] === 'different' ? 'another digest' : null;
   };
 });
-const find = async (commit = 3, observation = node.etcd.observation()) =>
-  check.find(node.spec, commit, { ...(await node.assess()), observation });
+const run = async (commit = 3, observation = node.etcd.observation()) =>
+  check.run(node.spec, { commit, position: undefined }, { ...(await node.assess()), observation });
+const conflictOf = (verdict: LogVerdict) => (verdict.kind === 'lost' ? verdict.why : undefined);
+const find = (...args: Parameters<typeof run>) => run(...args).then(conflictOf);
+const findStored = (from: LostWritesCheck, spec: typeof node.spec, commit: number) =>
+  from.run(spec, { commit, position: undefined }, undefined).then(conflictOf);
 
 it.each([
-  ['different', 'different', true],
-  ['different', 'silent', true],
-  ['purged', 'different', true],
-  ['different', 'same', false],
-  ['same', 'silent', false],
-  ['silent', 'purged', false],
-] as const)('peer responses "%s" and "%s" prove a conflict: %s', async (etcd0, etcd1, conflicts) => {
+  ['different', 'different', 'lost'],
+  ['different', 'silent', 'lost'],
+  ['purged', 'different', 'lost'],
+  ['different', 'same', 'matches'],
+  ['same', 'silent', 'matches'],
+  ['silent', 'purged', 'inconclusive'],
+  ['silent', 'silent', 'silent'],
+] as const)('the peer responses "%s" and "%s" result in: %s', async (etcd0, etcd1, kind) => {
   responses = { etcd0, etcd1 };
-  expect((await find()) !== undefined).toBe(conflicts);
+  expect((await run()).kind).toBe(kind);
+});
+
+it.each([
+  ['has every entry', ['a', 'b', 'c'], ['a', 'b', 'c', 'd'], 2, 'matches'],
+  ['lacks an entry after the stored commit index', ['a', 'b', 'c'], ['a', 'b', 'x'], 2, 'inconclusive'],
+  ['lacks only an uncommitted empty entry', ['a', 'b', ''], ['a', 'b', 'x'], 2, 'matches'],
+  ['lacks a committed empty entry', ['a', 'b', ''], ['a', 'b', 'x'], 3, 'lost'],
+  ['has the same empty entry after another write', ['a', 'b', ''], ['a', 'x', ''], 3, 'lost'],
+  ['has not stored that its last entry is committed', ['a', 'b', 'c'], ['a', 'b', 'c'], 3, 'matches'],
+])('judges a cluster that %s', async (_, entries, peerEntries, commit, kind) => {
+  const other = new StepFixture();
+  other.writeData({ entries: peerEntries, commitsLate: true });
+  node.writeData({ entries, commitsLate: true });
+  node.host.peers.logEntry = (_peer, _identity, index) =>
+    logEntryDigest(other.host.files, other.dataDir, index);
+  expect((await run(commit)).kind).toBe(kind);
+});
+
+it('a member that no longer serves reads proves nothing, because it may lag', async () => {
+  node.etcd.failOn('linearizableRead', 'deadline');
+  expect((await run(4)).kind).toBe('silent');
 });
 
 it('an unreachable agent does not hide a conflict', async () => {
@@ -77,13 +104,15 @@ it('the entries are still compared if the status request fails', async () => {
   expect(await find()).toMatch('another entry');
 });
 
-it('a match is trusted for five minutes, and only for the same index', async () => {
+it('a match is trusted only for the same WAL, term and serving members', async () => {
   await find();
   responses = { etcd0: 'different' };
   expect(await find()).toBeUndefined();
-  expect(await find(2)).toMatch('another entry');
-  node.nowMs += 5 * 60_000;
+  expect(check.facts(node.spec, node.etcd.observation()).kind).toBe('matches');
+  expect(check.facts(node.spec, node.etcd.observation({ 1: { list: undefined } })).kind).toBe('notCompared');
+  node.etcd.statuses[0] = { raftTerm: '3' };
   expect(await find()).toMatch('another entry');
+  expect(check.facts(node.spec, node.etcd.observation({ 1: { list: undefined } })).kind).toBe('lost');
 });
 
 it.each(['the peers are silent', 'the WAL is missing'])(
@@ -102,14 +131,14 @@ it('a finding survives an agent restart, but applies only to the same cluster, m
   await find(4);
   const { spec } = node;
   const restarted = new LostWritesCheck(node.host);
-  expect(await restarted.find(spec, 4, undefined)).toMatch('had only reached');
-  expect(await restarted.find(spec, 5, undefined)).toBeUndefined();
+  expect(await findStored(restarted, spec, 4)).toMatch('had only reached');
+  expect(await findStored(restarted, spec, 5)).toBeUndefined();
   for (const change of [{ memberId: testMemberId(7) }, { cluster: { ...spec.cluster, clusterId: 'other' } }])
-    expect(await restarted.find({ ...spec, ...change }, 4, undefined)).toBeUndefined();
+    expect(await findStored(restarted, { ...spec, ...change }, 4)).toBeUndefined();
 });
 
 it('a finding that cannot be saved is kept in memory', async () => {
   node.failOn(node.paths.lostWrites);
   await find(4);
-  expect(await check.find(node.spec, 4, undefined)).toMatch('had only reached');
+  expect(await findStored(check, node.spec, 4)).toMatch('had only reached');
 });

@@ -1,21 +1,21 @@
 /**
- * Detects that the running cluster lacks entries that the stopped local member has committed. This happens if a member
- * with a reverted disk formed a quorum with one that lagged.
+ * Compares the local WAL with the running cluster's log. The cluster can lack committed entries if a member with a
+ * reverted disk formed a quorum with one that lagged, or after `--force-new-cluster`.
  */
 import { EtcdError } from '@etcd-agent/etcd';
-import { FileError, ignoreErrors } from '@etcd-agent/platform';
-import type { MemberSpec } from '@etcd-agent/protocol';
+import { FileError, ignoreErrors, shellWord } from '@etcd-agent/platform';
+import { ignoreUnknownMethod, type MemberSpec } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { StateFile } from '../../../host/state/state-file.js';
 import type { StoredIdentity } from '../../../host/state/store.js';
-import { committedEntryDigest } from '../../../member/data/committed-entry.js';
-import type { ClusterObservation } from '../cluster/observe-cluster.js';
+import { sampleLogEnd } from '../../../member/data/log-entry.js';
+import type { LogComparison, LogVerdict } from '../../plan/observed-state.js';
+import type { ClusterObservation, EndpointObservation } from '../cluster/observe-cluster.js';
+import type { WalEndPosition } from './local-facts.js';
 
-/** A peer reads one WAL segment. If it takes longer, etcd starts without its response. */
+/** A peer reads one WAL segment. If it takes longer, it counts as silent. */
 const peerMsMax = 10_000;
-/** A member that stays stopped is checked every few seconds, and must not keep its peers reading. */
-const matchValidMs = 5 * 60_000;
 
 const findingSchema = z.object({
   clusterId: z.string(),
@@ -25,17 +25,26 @@ const findingSchema = z.object({
 });
 type Finding = z.infer<typeof findingSchema>;
 
-/** The observation must have begun after the local etcd stopped. */
 export interface ServingCluster {
   readonly identity: StoredIdentity;
   readonly observation: ClusterObservation;
+}
+
+type WalEnd = Pick<WalEndPosition, 'commit' | 'position'>;
+
+interface Result {
+  readonly verdict: LogVerdict;
+  /** See `situationOf`. */
+  readonly situation: string;
+  readonly walEnd: string;
+  readonly atMs: number;
 }
 
 export class LostWritesCheck {
   /** The finding is stored, because the evidence disappears when the other members purge their WALs. */
   private readonly file: StateFile<Finding>;
   private finding: Finding | undefined;
-  private matched: { readonly key: string; readonly atMs: number } | undefined;
+  private last: Result | undefined;
 
   constructor(private readonly host: AgentHost) {
     this.file = new StateFile(host.files, host.paths.lostWrites, {
@@ -45,57 +54,131 @@ export class LostWritesCheck {
     });
   }
 
-  /** Describes the conflict, if one is certain. Without `cluster`, only an earlier finding counts. */
-  async find(
+  /** Without `cluster`, only an earlier finding counts. */
+  async run(spec: MemberSpec, end: WalEnd, cluster: ServingCluster | undefined): Promise<LogVerdict> {
+    const { last } = this;
+    const situation = cluster === undefined ? '' : situationOf(spec, cluster.observation);
+    const walEnd = JSON.stringify([end.commit, end.position]);
+    // A member that stays stopped is checked every few seconds, and must not keep its peers reading.
+    const hasMatched =
+      last?.verdict.kind === 'matches' && last.situation === situation && last.walEnd === walEnd;
+    const verdict = hasMatched ? last.verdict : await this.judge(spec, end, cluster);
+    this.last = { verdict, situation, walEnd, atMs: this.host.clock.monotonicMs() };
+    return verdict;
+  }
+
+  /** @param observation is given if the other members have a quorum */
+  facts(spec: MemberSpec, observation?: ClusterObservation): LogComparison {
+    const { last } = this;
+    if (last === undefined) return { kind: 'notCompared' };
+    const isOutdated = observation !== undefined && situationOf(spec, observation) !== last.situation;
+    if (isOutdated && last.verdict.kind !== 'lost') return { kind: 'notCompared' };
+    return { ...last.verdict, forMs: this.host.clock.monotonicMs() - last.atMs };
+  }
+
+  /** Call this when the WAL changes. */
+  forget(): void {
+    this.last = undefined;
+  }
+
+  private async judge(
     spec: MemberSpec,
-    commit: number,
+    { commit = 0 }: WalEnd,
     cluster: ServingCluster | undefined,
-  ): Promise<string | undefined> {
+  ): Promise<LogVerdict> {
     const { memberId } = spec;
     const { clusterId } = spec.cluster;
     const known = this.finding ?? (await this.file.read());
     if (known?.clusterId === clusterId && known.memberId === memberId && known.commit === commit)
-      return known.why;
-    if (cluster === undefined || commit === 0) return undefined;
-    const why = await this.compare(spec, commit, cluster);
-    if (why === undefined) return undefined;
-    this.finding = { clusterId, memberId, commit, why };
+      return this.lost(known.why);
+    if (commit === 0) return { kind: 'noEntries' };
+    if (cluster === undefined) return { kind: 'silent' };
+    const verdict = await this.compare(spec, commit, cluster);
+    if (verdict.kind !== 'lost') return verdict;
+    this.finding = { clusterId, memberId, commit, why: verdict.why };
     await this.file.save(this.finding).catch(ignoreErrors(FileError));
-    return why;
+    return verdict;
   }
 
   private async compare(
     spec: MemberSpec,
     commit: number,
     { identity, observation }: ServingCluster,
-  ): Promise<string | undefined> {
-    const serving = observation.endpoints.filter(
-      ({ list, status }) => list !== undefined && status?.clusterId === spec.cluster.clusterId,
+  ): Promise<LogVerdict> {
+    const serving = await caughtUp(servingPeers(spec, observation));
+    const reached = serving[0] && (await commitIndexOf(serving[0]));
+    if (reached !== undefined && reached < commit)
+      return this.lost(
+        `this member committed raft index ${commit}, but the cluster had only reached ${reached}`,
+      );
+    const peers = spec.agents.filter(
+      ({ name }) => serving.some(({ node }) => node === name) && isAgentUp(name, observation),
     );
-    const [witness] = serving;
-    if (witness === undefined) return undefined;
-    // Only a status that follows a linearizable read is sure to include every committed entry.
-    const status = await witness.admin?.status().catch(ignoreErrors(EtcdError));
-    const committed = `this member committed raft index ${commit}`;
-    if (status !== undefined && Number(status.raftIndex) < commit) {
-      // A member that has just restarted reports an old index.
-      const hasRestarted =
-        status.leader === 'none' || Number(status.raftIndex) < Number(witness.status?.raftIndex);
-      if (!hasRestarted) return `${committed}, but the cluster had only reached ${status.raftIndex}`;
+    if (peers.length === 0) return { kind: 'silent' };
+    let hasAllData = true;
+    for (const { index, digest, hasData } of await sampleLogEnd(this.host.files, spec.etcd.dataDir, commit)) {
+      const digests = await this.queryPeers(peers, identity, index);
+      if (digests.length === 0) return { kind: 'silent' };
+      const matches = digests.includes(digest);
+      if (matches && hasData) return { kind: hasAllData ? 'matches' : 'inconclusive' };
+      if (!matches && index <= commit && digests.some((each) => each !== null))
+        return this.lost(
+          `this member committed raft index ${index}, but the cluster has another entry there`,
+        );
+      // etcd stores its commit index late, so an entry after it may have been acknowledged too.
+      if (hasData) hasAllData = false;
     }
-    const peers = spec.agents
-      .filter(({ name }) => serving.some(({ node }) => node === name))
-      .filter(({ name }) => observation.peers.some(({ node, kind }) => node === name && kind === 'up'));
-    const key = `${spec.memberId} ${commit}`;
-    const atMs = this.host.clock.monotonicMs();
-    const hasMatched = this.matched?.key === key && atMs - this.matched.atMs < matchValidMs;
-    if (peers.length === 0 || hasMatched) return undefined;
-    const [own, ...others] = await Promise.all([
-      committedEntryDigest(this.host.files, spec.etcd.dataDir, commit),
-      ...peers.map((peer) => this.host.peers.logEntry(peer, identity, commit, peerMsMax).catch(() => null)),
-    ]);
-    if (own !== null && others.includes(own)) this.matched = { key, atMs };
-    const conflicts = own !== null && !others.includes(own) && others.some((digest) => digest !== null);
-    return conflicts ? `${committed}, but the cluster has another entry there` : undefined;
+    return { kind: 'inconclusive' };
   }
+
+  /** Returns the responses. An agent that lacks the entry, or is too old to look it up, responds with null. */
+  private async queryPeers(
+    peers: MemberSpec['agents'],
+    identity: StoredIdentity,
+    index: number,
+  ): Promise<(string | null)[]> {
+    const responses = await Promise.allSettled(
+      peers.map((peer) => ignoreUnknownMethod(this.host.peers.logEntry(peer, identity, index, peerMsMax))),
+    );
+    return responses.flatMap((each) => (each.status === 'fulfilled' ? [each.value ?? null] : []));
+  }
+
+  private lost(why: string): LogVerdict {
+    const override = `rm -f ${shellWord(this.host.paths.lostWrites)} && systemctl restart etcd-agent`;
+    return { kind: 'lost', why, override };
+  }
+}
+
+/** A comparison is outdated once this value changes, because the log may have forked or another agent may respond. */
+function situationOf(spec: MemberSpec, observation: ClusterObservation): string {
+  return servingPeers(spec, observation)
+    .map(({ node, status }) => `${status?.memberId} ${status?.raftTerm} ${isAgentUp(node, observation)}`)
+    .join();
+}
+
+function servingPeers(spec: MemberSpec, { endpoints }: ClusterObservation): EndpointObservation[] {
+  return endpoints.filter(
+    ({ node, list, status }) =>
+      node !== spec.node && list !== undefined && status?.clusterId === spec.cluster.clusterId,
+  );
+}
+
+function isAgentUp(name: string, { peers }: ClusterObservation): boolean {
+  return peers.some(({ node, kind }) => node === name && kind === 'up');
+}
+
+/** A member that serves a linearizable read now has every entry that was committed when the local WAL was read. */
+async function caughtUp(members: readonly EndpointObservation[]): Promise<EndpointObservation[]> {
+  const reads = await Promise.all(
+    members.map(({ admin }) => admin?.linearizableRead().catch(ignoreErrors(EtcdError))),
+  );
+  return members.filter((_, at) => reads[at] !== undefined);
+}
+
+async function commitIndexOf({ admin, status: before }: EndpointObservation): Promise<number | undefined> {
+  const status = await admin?.status().catch(ignoreErrors(EtcdError));
+  if (status === undefined) return undefined;
+  // A member that has just restarted reports an old index.
+  const hasRestarted = status.leader === 'none' || Number(status.raftIndex) < Number(before?.raftIndex);
+  return hasRestarted ? undefined : Number(status.raftIndex);
 }

@@ -64,6 +64,8 @@ export class ServiceHistory {
       this.ineffectiveRestarts = 0;
       this.reportedMemberId = own.memberId;
       this.servingPid = this.state?.pid ?? this.servingPid;
+      // Several successful restarts in a row must not add up to a long backoff.
+      if (own.healthy) this.failedStarts = Math.min(this.failedStarts, 1);
       if (isActive && service.forMs > stableUptimeMs) this.failedStarts = 0;
     }
     if ((own.kind === 'answers' && own.healthy) || (isActive && service.upMs > stableUptimeMs)) {

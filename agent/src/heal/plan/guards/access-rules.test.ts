@@ -43,7 +43,10 @@ describe('while etcd denies the agent access', () => {
       behind: false,
       forMs: 10,
     } as const;
-    expect(plannedStep(observed({ ...stoppedState(), disk, access }))).toEqual({ kind: 'startEtcd' });
+    expect(plannedStep(observed({ ...stoppedState(), disk, access }))).toEqual({
+      kind: 'startEtcd',
+      permit: 'boot',
+    });
   });
 
   it('members that serve reads but refuse status requests are not reported as quorum loss', () => {

@@ -4,7 +4,7 @@ import type { ObservedState } from '../observed-state.js';
 import { planHeal } from '../plan-heal.js';
 import { cluster, member, observed, testMemberId } from '../testdata/observed-states.js';
 import { dataDirFacts, expectWaiting, localNode } from '../testdata/plan-assertions.js';
-import { guardFlapping, guardMemberAdd, guardMemberReAdd, type KnownClusterFacts } from './guards.js';
+import { guardMemberAdd, guardMemberReAdd, type KnownClusterFacts } from './guards.js';
 
 const stepOf = (state: ObservedState) => planHeal(state).decision?.step;
 
@@ -23,7 +23,7 @@ describe('a start of the etcd unit on the host while healing is paused', () => {
 
   it('proceeds after the agent has checked the data, unless its raft log was rolled back or the unit has failed', () => {
     const after = { service: refused, own: down, disk: checked, cluster: cluster([0, 1, 2], [0, 1]) };
-    expect(stepOf(observed({ ...after, pause }))).toEqual({ kind: 'startEtcd' });
+    expect(stepOf(observed({ ...after, pause }))).toEqual({ kind: 'startEtcd', permit: 'boot' });
     const behind = { ...checked, behind: true };
     expect(stepOf(observed({ ...after, pause, disk: behind }))).toBeUndefined();
     const failed = { ...refused, kind: 'failed' } as const;
@@ -55,14 +55,6 @@ describe('a member that an operator added manually while healing is paused', () 
     const own = { kind: 'notAsked' } as const;
     const startRequested = { pause, service, own, cluster: state, data: dataDirFacts({ wal }) };
     expect(stepOf(observed(startRequested))).toEqual({ kind: 'adoptMember', id: testMemberId(7) });
-  });
-});
-
-describe('a repair with a timestamp in the future', () => {
-  it('does not count toward the limit on repeated repairs', () => {
-    const { wallMs } = observed();
-    const history = [{ rule: 'rejoinDataGone', startedMs: wallMs + 1e10, endedMs: wallMs + 1e10 + 1_000 }];
-    expect(guardFlapping(observed({ history })).ok).toBe(true);
   });
 });
 

@@ -3,12 +3,21 @@
  * with the supporting numbers. In this file, `n` is the total number of voters. `healthy` is the number that just
  * served a linearizable read, not counting the member being changed.
  */
+
 import { type MemberId, quorum } from '@etcd-agent/etcd';
-import { formatBytes, formatDuration, type GuardResultView, type WaitCause } from '@etcd-agent/protocol';
+import {
+  formatBytes,
+  formatDuration,
+  type GuardResultView,
+  type WaitCause,
+  type WaitRule,
+} from '@etcd-agent/protocol';
 import type { ClusterFacts, ClusterMember, ObservedState } from '../observed-state.js';
 import type { GuardResult } from '../step.js';
 import { guardAccess } from './access-rules.js';
 import { guardDns } from './dns-rules.js';
+import { guardLastCopy } from './last-copy.js';
+import { guardFlapping, isRequestedRepair } from './repair-limit.js';
 
 export type KnownClusterFacts = Extract<ClusterFacts, { kind: 'known' }>;
 
@@ -94,22 +103,24 @@ export function guardPromote(cluster: KnownClusterFacts, id: MemberId): GuardRes
   );
 }
 
-/** Checks up front for every known problem that would block a repair halfway through. */
-export function repairStartGuards(
-  observed: ObservedState,
-  oldId: MemberId,
-  alarmed: boolean,
-): readonly GuardResult[] {
+export interface Replacement {
+  /** The rule that the repair is recorded under. */
+  readonly rule: WaitRule;
+  readonly oldId: MemberId;
+  /** See `RejoinEvidence.alarmed`. */
+  readonly alarmed: boolean;
+}
+
+/**
+ * The guards that every replacement passes. They cover the loss of data or quorum, and every known problem that would
+ * block a repair halfway through.
+ */
+export function repairStartGuards(observed: ObservedState, replacement: Replacement): readonly GuardResult[] {
   const { localNode, policy, cluster, watchedMs, service } = observed;
+  const { oldId, alarmed } = replacement;
   const guards: GuardResult[] = [
-    view(
-      'mode',
-      policy.mode === 'heal',
-      policy.mode === 'heal'
-        ? 'healing is on'
-        : 'healing.mode is watch, so problems are reported but not repaired',
-    ),
-    guardPause(observed),
+    unlessRequested(replacement, guardMode(observed)),
+    ...(isManualJoinWaiting(observed) ? [] : [guardPause(observed)]),
     view(
       'wanted',
       localNode.removedBy === undefined,
@@ -120,7 +131,7 @@ export function repairStartGuards(
       watchedMs >= policy.watchMs,
       `this agent has monitored the cluster for ${formatDuration(watchedMs)} (${formatDuration(policy.watchMs)} required)`,
     ),
-    guardFlapping(observed),
+    unlessRequested(replacement, guardFlapping(observed)),
     view('certificate', localNode.certificate.usable, localNode.certificate.why),
     guardAccess(observed),
     ...guardDns(observed),
@@ -154,6 +165,7 @@ export function repairStartGuards(
   if (cluster.kind === 'unknown') return [...guards, view('quorum', false, cluster.why)];
   return [
     ...guards,
+    unlessRequested(replacement, guardLastCopy(observed)),
     guardFreeSpace(observed, cluster),
     inFlight(otherJoiningMembers(cluster, observed)),
     ...(cluster.members.some(({ id }) => id === oldId) ? [guardQuorumWithout(cluster, oldId)] : []),
@@ -192,6 +204,26 @@ const journalBytesMin = 4 * 1024 * 1024;
 /** Free space that a new member needs in addition to its database, mainly for two 64 MiB WAL segments. */
 const freeSpaceBytesMin = 160 * 1024 * 1024;
 
+/** An operator's request outranks the automation's own limits. Never apply this to a quorum guard. */
+export function unlessRequested(repair: { readonly rule: string }, result: GuardResult): GuardResult {
+  if (result.ok || !isRequestedRepair(repair)) return result;
+  return view(result.guard, true, "this check does not apply to an operator's request");
+}
+
+export function guardMode({ policy }: ObservedState): GuardResult {
+  return policy.mode === 'heal'
+    ? view('mode', true, 'healing is on')
+    : view('mode', false, 'healing.mode is watch, so problems are reported but not repaired');
+}
+
+/** Whether an operator has removed, wiped and added this member with etcdctl, and is now starting etcd. */
+export function isManualJoinWaiting(observed: ObservedState): boolean {
+  const { cluster, service, durations } = observed;
+  if (cluster.kind === 'unknown' || durations.removed === undefined || durations.dataGone === undefined)
+    return false;
+  return service.isStartWaiting === true && localMemberEntry(cluster, observed)?.started === false;
+}
+
 export function guardPause({ pause }: ObservedState): GuardResult {
   return view(
     'notPaused',
@@ -210,6 +242,12 @@ export function guardMemberReAdd(
   cluster: KnownClusterFacts,
   oldId: MemberId,
 ): GuardResult {
+  if (!localNode.learners && cluster.members.length === 1 && cluster.members[0]?.id !== oldId)
+    return view(
+      'forecast',
+      false,
+      'etcd 3.3 has no learners, so a cluster of one member cannot grow safely; save a snapshot and restore it',
+    );
   if (localNode.addNeeds === 'quorum')
     return view('forecast', true, 'this etcd version only needs quorum to add a member');
   // Ignore any member that an operator added manually for this node, because the repair will start that member.
@@ -238,48 +276,6 @@ export function guardMemberReAdd(
   );
 }
 
-/** Initial backoff when a member fails again soon after being repaired. The backoff doubles with each repeated failure. */
-const coolDownMs = 60_000;
-const dayMs = 24 * 60 * 60 * 1000;
-
-/** Limits repeated repairs, because another repair is unlikely to fix a fault that recurred soon after the last one. */
-export function guardFlapping(observed: ObservedState): GuardResult {
-  const { policy, wallMs } = observed;
-  const { recent, broken } = pastRepairs(observed);
-  const last = recent.at(-1);
-  if (last === undefined || broken === 0)
-    return view('notFlapping', true, `${recent.length} repairs in the last 24 hours`);
-  // The last repair may have copied the wrong side of a dispute. Only an operator replaces a member that serves from its data.
-  const { hashes, own, data } = observed;
-  if (hashes.kind === 'disputed' && own.kind === 'answers' && own.healthy && data.wal.kind === 'present')
-    return view('notFlapping', true, 'a recent repair does not delay the choice between differing members');
-  if (broken >= policy.repairsPerDayMax) {
-    return view(
-      'notFlapping',
-      false,
-      `${broken} repairs in the last 24 hours were each followed by another failure within ${formatDuration(policy.holdMs)}; an operator must investigate`,
-    );
-  }
-  const waitMs = coolDownMs * 2 ** (broken - 1) - (wallMs - last.endedMs);
-  return view(
-    'notFlapping',
-    waitMs <= 0,
-    waitMs <= 0
-      ? `the fault recurred after ${broken} repairs in the last 24 hours`
-      : `the fault recurred after the last repair; next repair in ${formatDuration(waitMs)}`,
-  );
-}
-
-/** Returns the repairs from the last 24 hours, and how many of them were followed by another failure within `holdMs`. */
-function pastRepairs({ history, policy, wallMs }: ObservedState) {
-  // Ignore future timestamps, which indicate that the clock was wrong.
-  const recent = history.filter(({ endedMs }) => endedMs <= wallMs && wallMs - endedMs < dayMs);
-  const broken = recent.filter(
-    ({ endedMs }, at) => (recent[at + 1]?.startedMs ?? wallMs) - endedMs < policy.holdMs,
-  ).length;
-  return { recent, broken };
-}
-
 /** Safety checks whose failures normally clear without intervention. */
 const passing: readonly WaitCause[] = ['quorum', 'forecast', 'nothingInFlight', 'watched'];
 
@@ -289,10 +285,8 @@ export function areGuardsTransient(failed: readonly GuardResult[]): boolean {
 }
 
 /** Selects the failed guard to report, preferring one that needs operator action. */
-export function guardFailureCause(failed: readonly GuardResult[], observed: ObservedState): WaitCause {
-  const cause = (failed.find(({ guard }) => !passing.includes(guard)) ?? failed[0])?.guard ?? 'quorum';
-  const coolsDown = pastRepairs(observed).broken < observed.policy.repairsPerDayMax;
-  return cause === 'notFlapping' && coolsDown ? 'coolDown' : cause;
+export function guardFailureCause(failed: readonly GuardResult[]): WaitCause {
+  return (failed.find(({ guard }) => !passing.includes(guard)) ?? failed[0])?.guard ?? 'quorum';
 }
 
 function inFlight(joining: readonly ClusterMember[]): GuardResult {

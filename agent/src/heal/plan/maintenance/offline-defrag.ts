@@ -2,22 +2,22 @@
  * Decides how a member is defragmented. During an online defragmentation, the member keeps its connections open but does
  * not answer, so clients stay and their leases expire. If the member is stopped instead, they move to another one.
  */
+
 import { quorum, restartDuringAlarmRisk } from '@etcd-agent/etcd';
 import { localMemberId } from '../conditions.js';
 import { guardQuorumWithout } from '../guards/guards.js';
+import { offlineDefragText } from '../hazards.js';
 import type { ObservedState } from '../observed-state.js';
 import { blockOutcome, type HealOutcome, noAction } from '../step.js';
 
-const busy = 'offline defragmentation';
-
 /** Records that the agent has stopped the member for defragmentation. */
 export function asStoppedForDefrag(observed: ObservedState): ObservedState {
-  return { ...observed, data: { ...observed.data, busy } };
+  return { ...observed, data: { ...observed.data, busy: offlineDefragText } };
 }
 
 /** Keeps the later rules from starting or repairing a member that the agent has stopped for defragmentation. */
 export function stoppedForDefragRule({ data }: ObservedState): HealOutcome {
-  return data.busy === busy
+  return data.busy === offlineDefragText
     ? blockOutcome(
         'defragment',
         'etcd is stopped while its database is defragmented, and starts again afterward',
@@ -35,6 +35,7 @@ export function restartBlocker(observed: ObservedState, hasPendingChanges: boole
     return 'a repair, restore or removal is in progress';
   if (observed.divergence?.skipsPermissions) return restartDuringAlarmRisk;
   if (service.kind !== 'active') return `the etcd service is ${service.kind}`;
+  if (observed.database !== undefined) return 'its database is damaged';
   if (data.wal.kind !== 'present') return 'its WAL cannot be read';
   if (hasPendingChanges || files.kind !== 'intact') return 'a restart would activate pending changes';
   if (!localNode.certificate.usable) return localNode.certificate.why;

@@ -246,7 +246,7 @@ describe('a repair in progress', () => {
     };
 
     it('starts etcd once every peer lists the new entry and not the old one', () => {
-      expect(plannedStep(joining())).toEqual({ kind: 'startJoin', id: testMemberId(9) });
+      expect(plannedStep(joining())).toEqual({ kind: 'startJoin', id: testMemberId(9), permit: 'join' });
     });
 
     it('does not start etcd while a peer still lists the old entry', () => {

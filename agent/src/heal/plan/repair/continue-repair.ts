@@ -8,6 +8,7 @@
  */
 import type { MemberId } from '@etcd-agent/etcd';
 import { formatDuration, formatGuardReasons, sortSlowMembersLast } from '@etcd-agent/protocol';
+import { decideDataUse } from '../../../host/plan/data-use.js';
 import type { RepairJournal } from '../../../host/state/repair-journal.js';
 import { hasCorruptAlarm, hasPreviousClusterData, isEtcdRunning, isStopped } from '../conditions.js';
 import { guardAccess } from '../guards/access-rules.js';
@@ -18,15 +19,20 @@ import {
   guardFreeSpace,
   guardMemberAdd,
   guardMemberReAdd,
+  guardMode,
   guardPause,
   guardPromote,
   guardQuorumWithout,
   type KnownClusterFacts,
   localMemberEntry,
+  unlessRequested,
 } from '../guards/guards.js';
+import { compareLogIfDue, isRedundant, localLog } from '../guards/last-copy.js';
+import { isRequestedRepair } from '../guards/repair-limit.js';
+import { findHazards } from '../hazards.js';
 import type { ObservedState } from '../observed-state.js';
 import { blockOutcome, type GuardResult, type HealOutcome, type HealStep, stepOutcome } from '../step.js';
-import { startAfterChecks } from './local-member-rules.js';
+import { planStart } from './start-rules.js';
 
 /** If a repair is blocked for this long, the agent restarts the old member, provided that its data is still usable. */
 const blockedMsMax = 10_000;
@@ -63,7 +69,7 @@ function restoreBefore(observed: ObservedState, journal: RepairJournal): HealOut
 }
 
 function retryStart(observed: ObservedState, journal: RepairJournal): HealOutcome {
-  return restoreBefore(observed, journal) ?? startAfterChecks('resumeRepair', observed);
+  return restoreBefore(observed, journal) ?? planStart('repair', observed);
 }
 
 export function continueRepair(observed: ObservedState, journal: RepairJournal): HealOutcome {
@@ -130,11 +136,11 @@ function beforeRemoval(
   cluster: KnownClusterFacts,
   oldId: MemberId,
 ): HealOutcome {
-  const { own, durations, localNode, policy, access } = observed;
+  const { own, durations, localNode, access } = observed;
   if (journal.rule === 'rejoinDataGone' && dataOf(observed, oldId))
     return act(journal, { kind: 'abandonRepair' }, "the member's missing data has reappeared");
   const serves = own.kind === 'answers' && own.memberId === oldId && own.healthy;
-  if (journal.rule === 'rejoinCorrupt' && serves)
+  if (journal.rule === 'rejoinCorrupt' && serves && observed.database?.kind !== 'damaged')
     return act(journal, { kind: 'abandonRepair' }, 'etcd is serving requests again with its existing data');
   // Abandon the repair if removing the member failed with "permission denied". Otherwise, the agent would retry
   // periodically and stop etcd on every attempt.
@@ -146,7 +152,7 @@ function beforeRemoval(
     return act(journal, { kind: 'abandonRepair' }, 'no independent majority outvotes this member');
   const stopping: readonly GuardResult[] = [
     guardPause(observed),
-    { guard: 'mode', ok: policy.mode === 'heal', reason: `healing.mode is ${policy.mode}` },
+    unlessRequested(journal, guardMode(observed)),
     { guard: 'wanted', ok: localNode.removedBy === undefined, reason: localNode.removedBy ?? '' },
     guardAccess(observed),
     ...guardDns(observed),
@@ -160,12 +166,7 @@ function beforeRemoval(
     // The repair is blocked, so start the member again if it was stopped and its data is still usable.
     return mayServe(observed, journal)
       ? retryStart(observed, journal)
-      : blockOutcome(
-          `resumeRepair/${guardFailureCause(failed, observed)}`,
-          formatGuardReasons(failed),
-          {},
-          true,
-        );
+      : blockOutcome(`resumeRepair/${guardFailureCause(failed)}`, formatGuardReasons(failed), {}, true);
   }
   const leads = own.kind === 'answers' && own.leader === own.memberId;
   // Do not transfer leadership to a member that is also about to be replaced, since that member would hand leadership
@@ -220,7 +221,7 @@ function beforeAdd(
       `${journal.condemned?.path} is not the same directory as when the repair began; inspect it, and move it aside manually if it is not needed`,
     );
   }
-  if (data.content) return act(journal, { kind: 'quarantineData' }, 'the data belongs to a removed member');
+  if (data.content) return quarantine(observed, journal);
   const entry = localMemberEntry(cluster, observed);
   if (entry !== undefined) {
     if (entry.started && entry.role === 'voter') return removePrevious(observed, journal, cluster, entry.id);
@@ -232,7 +233,7 @@ function beforeAdd(
   }
   const failed = failedGuards(guardMemberAdd(cluster, observed, oldId));
   if (failed.length > 0)
-    return blockOutcome(`resumeRepair/${guardFailureCause(failed, observed)}`, formatGuardReasons(failed));
+    return blockOutcome(`resumeRepair/${guardFailureCause(failed)}`, formatGuardReasons(failed));
   const waitMs =
     journal.attempts === 0 ? 0 : Math.min(retryMsFirst * 2 ** (journal.attempts - 1), retryMsMax);
   if (stalledMs < waitMs)
@@ -245,6 +246,22 @@ function beforeAdd(
     journal,
     { kind: 'addMember', role },
     formatGuardReasons(guardMemberAdd(cluster, observed, oldId)),
+  );
+}
+
+/** The cluster may have lost writes since the repair began, so the logs are compared once more. */
+function quarantine(observed: ObservedState, journal: RepairJournal): HealOutcome {
+  const comparison = compareLogIfDue('resumeRepair', observed, true);
+  if (comparison !== undefined) return comparison;
+  const log = localLog(observed);
+  if (log.kind === 'lost' && !isRequestedRepair(journal))
+    return act(journal, { kind: 'abandonRepair' }, log.why);
+  // Failed attempts to join would otherwise fill the disk.
+  const keep = journal.joining ? log.kind === 'lost' : journal.keepsData === true || !isRedundant(log);
+  return act(
+    journal,
+    { kind: 'quarantineData', ...(keep && { keep }) },
+    'the data belongs to a removed member',
   );
 }
 
@@ -269,7 +286,7 @@ function removePrevious(
   }
   const failed = failedGuards([guardQuorumWithout(cluster, id), guardMemberReAdd(observed, cluster, id)]);
   if (failed.length > 0)
-    return blockOutcome(`resumeRepair/${guardFailureCause(failed, observed)}`, formatGuardReasons(failed));
+    return blockOutcome(`resumeRepair/${guardFailureCause(failed)}`, formatGuardReasons(failed));
   return act(
     journal,
     { kind: 'removeMember', id },
@@ -342,7 +359,7 @@ function afterAdd(
   if (restored !== undefined) return restored;
   const tries = failedJoin(observed) ?? isAbandoned(observed, journal, cluster, newId);
   if (tries !== undefined) return rollBack(observed, journal, cluster, newId, tries);
-  if (isStopped(observed)) return startAfterChecks('resumeRepair', observed);
+  if (isStopped(observed)) return planStart('repair', observed);
   const late = startsLate(observed, cluster, newId);
   if (late !== undefined) return act(journal, { kind: 'restartEtcd' }, late);
   if (own.kind !== 'answers' || own.memberId !== newId) {
@@ -361,7 +378,7 @@ function afterAdd(
     }
     return guard.ok
       ? act(journal, { kind: 'promote', id: newId }, formatGuardReasons([guard]))
-      : blockOutcome(`resumeRepair/${guardFailureCause([guard], observed)}`, formatGuardReasons([guard]));
+      : blockOutcome(`resumeRepair/${guardFailureCause([guard])}`, formatGuardReasons([guard]));
   }
   return own.healthy
     ? act(journal, { kind: 'finishRepair', id: newId }, 'the new member serves linearizable reads')
@@ -406,7 +423,7 @@ function rollBack(
   const guard = guardQuorumWithout(cluster, newId);
   if (!guard.ok)
     return blockOutcome(
-      `resumeRepair/${guardFailureCause([guard], observed)}`,
+      `resumeRepair/${guardFailureCause([guard])}`,
       `${why}; ${formatGuardReasons([guard])}`,
     );
   if (!isStopped(observed)) return act(journal, { kind: 'stopEtcd' }, why);
@@ -457,9 +474,11 @@ function firstStart(
       `waiting for the new member to appear in the member list on ${nodeNames}`,
     );
   }
+  const decision = decideDataUse('join', findHazards(observed));
+  if (decision.kind !== 'permitted') return blockOutcome('resumeRepair', decision.why);
   return act(
     journal,
-    { kind: 'startJoin', id: newId },
+    { kind: 'startJoin', id: newId, permit: decision.permit },
     'the new member is in the member list on every reachable peer',
     {
       peers: cluster.local.length,

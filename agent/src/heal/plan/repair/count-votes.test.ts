@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { guardFlapping } from '../guards/guards.js';
 import { planHeal } from '../plan-heal.js';
 import { cluster, journal, observed, testMemberId } from '../testdata/observed-states.js';
 import { countVotes, groupByHash } from './count-votes.js';
@@ -36,13 +35,6 @@ test('the members are equal only if all voters were compared', () => {
 test('a repair that an older agent began is abandoned if a copy cast the deciding vote', () => {
   const state = observed({ hashes: count('AaB'), journal: journal({ rule: 'rejoinHashDiffers' }) });
   expect(planHeal(state).decision?.step.kind).toBe('abandonRepair');
-});
-
-test('the repair that copied the wrong data does not delay the replacement that the operator chooses', () => {
-  const { wallMs } = observed();
-  const history = [{ rule: 'rejoinDataGone', startedMs: wallMs - 20_000, endedMs: wallMs - 10_000 }];
-  expect(guardFlapping(observed({ history })).ok).toBe(false);
-  expect(guardFlapping(observed({ history, hashes: count('BAa') })).ok).toBe(true);
 });
 
 test('the first member can be outvoted too', () => {

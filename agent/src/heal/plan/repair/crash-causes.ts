@@ -2,8 +2,9 @@
  * Maps etcd failures that require manual intervention to the cause codes reported to the operator. Data corruption is
  * handled separately.
  */
+
 import type { OtherExitCause } from '@etcd-agent/etcd';
-import type { WaitCause } from '@etcd-agent/protocol';
+import type { DecisionEvidence, WaitCause } from '@etcd-agent/protocol';
 import type { ObservedState } from '../observed-state.js';
 import { lacksInodes } from './disk-rules.js';
 
@@ -33,4 +34,12 @@ export function crashCause(observed: ObservedState): WaitCause {
   if (crashes.notStarted !== undefined) return 'program';
   if (exits.code === 'noSpace' && lacksInodes(observed)) return 'noInodes';
   return (crashCauses as Readonly<Record<string, WaitCause>>)[exits.code] ?? 'startsFail';
+}
+
+/**
+ * Returns the command for viewing the etcd log, which the coordinator includes in its advice. The command is omitted if
+ * etcd logs to the systemd journal.
+ */
+export function logCommandEvidence({ service }: ObservedState): DecisionEvidence {
+  return service.logCommand === undefined ? {} : { log: service.logCommand };
 }

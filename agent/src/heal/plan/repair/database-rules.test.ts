@@ -1,9 +1,8 @@
 import { expect, test } from 'vitest';
 import { planBootPermit, planStartVerdict } from '../boot-permit.js';
-import type { DatabaseFacts, LogComparison, ObservedState } from '../observed-state.js';
+import type { DatabaseFacts, ObservedState } from '../observed-state.js';
 import { planHeal } from '../plan-heal.js';
 import { journal, observed, stoppedState } from '../testdata/observed-states.js';
-import { databaseStartBlocker } from './database-rules.js';
 
 const reason = 'the database is damaged: page 5 is empty';
 const damaged = { kind: 'damaged', reason, override: 'touch /data/member/ignore-damage' } as const;
@@ -51,25 +50,19 @@ test.each([
   expect(planHeal(stateWith({ kind: 'overridden', reason }, more)).decision?.step.kind).toBe('startEtcd');
 });
 
-test('a damaged member is replaced only once its WAL is known to have no write that the cluster lacks', () => {
-  const planWith = (comparison: LogComparison) =>
-    planHeal(stateWith(damaged, { disk: { ...disk, comparison } }));
-  expect(planWith({ hadQuorum: false, lostWrites: undefined }).decision?.step.kind).toBe('checkDisk');
-  expect(planWith({ hadQuorum: true, lostWrites: undefined }).decision?.step.kind).toBe('beginRepair');
-  expect(planWith({ hadQuorum: true, lostWrites: 'index 9' })).toMatchObject({
-    decision: undefined,
-    waiting: [{ rule: 'damagedDatabase' }, { rule: 'writesLost' }],
-  });
-});
-
 test('without a quorum, a member with a conflicting log prints an override', () => {
-  const comparison = { hadQuorum: true, lostWrites: 'index 9', override: 'rm -f lost-writes.json' };
-  const { waiting } = planHeal(stateWith({ kind: 'accepted' }, { ...outage, disk: { ...disk, comparison } }));
-  expect(waiting).toMatchObject([
-    { rule: 'writesLost', reason: expect.stringContaining(comparison.override) },
-  ]);
+  const log = { kind: 'lost', why: 'index 9', override: 'rm -f lost-writes.json', forMs: 0 } as const;
+  const { waiting } = planHeal(stateWith({ kind: 'accepted' }, { ...outage, log }));
+  expect(waiting).toMatchObject([{ rule: 'writesLost', reason: expect.stringContaining(log.override) }]);
 });
 
-test('a damaged database blocks a start, whatever the other rules decide', () => {
-  expect(databaseStartBlocker('rejoinCorrupt', stateWith(damaged))).toMatchObject({ blocks: true });
+test('a running member whose database is found damaged is replaced, although it serves', () => {
+  expect(planHeal(observed({ database: damaged })).decision?.step.kind).toBe('beginRepair');
+  const begun = observed({ database: damaged, journal: journal({ rule: 'rejoinCorrupt' }) });
+  expect(planHeal(begun).decision?.step.kind).toBe('stopVoter');
+});
+
+test('the restart backoff does not delay the database check', () => {
+  const state = stateWith({ kind: 'notChecked' }, stoppedState({ failedStarts: 7, forMs: 0 }));
+  expect(planHeal(state).decision?.step.kind).toBe('checkDisk');
 });

@@ -30,12 +30,16 @@ describe('a stopped etcd with intact data', () => {
 
   it("is started after its log position is checked against the peers' records", () => {
     expect(plannedStep(observed(stoppedState()))).toEqual({ kind: 'checkDisk' });
-    expect(plannedStep(observed({ ...stoppedState(), disk: checked() }))).toEqual({ kind: 'startEtcd' });
+    expect(plannedStep(observed({ ...stoppedState(), disk: checked() }))).toEqual({
+      kind: 'startEtcd',
+      permit: 'boot',
+    });
   });
 
   it('is started even without quorum', () => {
     expect(plannedStep(observed({ ...stoppedState(), cluster: lost, disk: checked() }))).toEqual({
       kind: 'startEtcd',
+      permit: 'boot',
     });
   });
 
@@ -49,6 +53,7 @@ describe('a stopped etcd with intact data', () => {
     const damaged = dataDirFacts({ wal: { kind: 'unreadable', why: 'checksum' } });
     expect(plannedStep(observed({ ...stoppedState(), data: damaged, disk: checked() }))).toEqual({
       kind: 'startEtcd',
+      permit: 'boot',
     });
     expect(
       plannedStep(observed({ ...stoppedState(), data: { ...damaged, startedHere: false }, disk: checked() })),
@@ -76,7 +81,10 @@ describe('a stopped etcd with intact data', () => {
         durations: { alone: forMs, unasked: forMs },
         ...change,
       });
-    const started = { step: { kind: 'startEtcd' }, why: expect.stringContaining('no other agent') };
+    const started = {
+      step: { kind: 'startEtcd', permit: 'boot' },
+      why: expect.stringContaining('no other agent'),
+    };
 
     it('is started after five seconds if the other members have quorum', () => {
       expectWaiting(isolated(4_900), /waiting for the other agents.*no agent is responding/);
@@ -97,14 +105,21 @@ describe('a stopped etcd with intact data', () => {
     });
 
     it('is started immediately if there are no peers or all have been removed', () => {
-      expect(plannedStep(isolated(1, { peers: [], cluster: lost }))).toEqual({ kind: 'startEtcd' });
+      expect(plannedStep(isolated(1, { peers: [], cluster: lost }))).toEqual({
+        kind: 'startEtcd',
+        permit: 'boot',
+      });
       const removed = { ...observed().localNode, removed: ['etcd0', 'etcd1'] };
-      expect(plannedStep(isolated(1, { localNode: removed, cluster: lost }))).toEqual({ kind: 'startEtcd' });
+      expect(plannedStep(isolated(1, { localNode: removed, cluster: lost }))).toEqual({
+        kind: 'startEtcd',
+        permit: 'boot',
+      });
     });
 
     it('is started as soon as one agent responds, if the other members have quorum', () => {
       expect(plannedStep(isolated(1, { peers: [unreachablePeer(0), peer(1)] }))).toEqual({
         kind: 'startEtcd',
+        permit: 'boot',
       });
     });
   });
@@ -123,7 +138,7 @@ describe('a stopped etcd with intact data', () => {
         /starts anyway in 1 s.*waiting for etcd0, which/,
       );
       expect(planHeal(withSomePeers({ unasked: 60_000, someUnasked: 60_000 }, one)).decision).toMatchObject({
-        step: { kind: 'startEtcd' },
+        step: { kind: 'startEtcd', permit: 'boot' },
         why: expect.stringContaining('etcd0 could not be reached for 60 s'),
       });
     });
@@ -133,13 +148,17 @@ describe('a stopped etcd with intact data', () => {
       expectWaiting(withSomePeers({ unasked: 299_000, someUnasked: 1_000 }, one), /anyway in 1 s/);
       expect(plannedStep(withSomePeers({ unasked: 300_000, someUnasked: 1_000 }, one))).toEqual({
         kind: 'startEtcd',
+        permit: 'boot',
       });
     });
 
     it('is started immediately if it cannot have formed a quorum with the unreachable nodes', () => {
-      expect(plannedStep(withSomePeers({}, [peer(0), peer(1)]))).toEqual({ kind: 'startEtcd' });
+      expect(plannedStep(withSomePeers({}, [peer(0), peer(1)]))).toEqual({
+        kind: 'startEtcd',
+        permit: 'boot',
+      });
       const three = [peer(0), peer(1), peer(3), unreachablePeer(4)];
-      expect(plannedStep(withSomePeers({}, three))).toEqual({ kind: 'startEtcd' });
+      expect(plannedStep(withSomePeers({}, three))).toEqual({ kind: 'startEtcd', permit: 'boot' });
       expectWaiting(
         withSomePeers({}, [peer(0), peer(1), unreachablePeer(3), unreachablePeer(4)]),
         /waiting for etcd3, etcd4, which/,
@@ -148,7 +167,10 @@ describe('a stopped etcd with intact data', () => {
 
     it('does not wait for permanently removed nodes', () => {
       const removed = { ...observed().localNode, removed: ['etcd0'] };
-      expect(plannedStep(withSomePeers({}, one, { localNode: removed }))).toEqual({ kind: 'startEtcd' });
+      expect(plannedStep(withSomePeers({}, one, { localNode: removed }))).toEqual({
+        kind: 'startEtcd',
+        permit: 'boot',
+      });
     });
   });
 
@@ -168,6 +190,7 @@ describe('a stopped etcd with intact data', () => {
     );
     expect(plannedStep(observed({ ...stoppedState(), disk: checked({ damaged: true }) }))).toEqual({
       kind: 'startEtcd',
+      permit: 'boot',
     });
   });
 

@@ -1,43 +1,14 @@
 /**
- * Rules that start or restart the local etcd and restore its files. Member replacement is handled in
- * rejoin-evidence.ts.
+ * Rules that restart the local etcd and restore its files. Starts are handled in start-rules.ts, and member replacement
+ * in rejoin-evidence.ts.
  */
-import {
-  type DecisionEvidence,
-  formatDuration,
-  timers,
-  type WaitName,
-  type WaitRule,
-} from '@etcd-agent/protocol';
-import {
-  isEtcdRunning,
-  isIsolated,
-  isManuallyStopped,
-  isStopped,
-  localMemberId,
-  unreachableQuorumPeers,
-} from '../conditions.js';
+import { formatDuration, type WaitName } from '@etcd-agent/protocol';
+import { isEtcdRunning, localMemberId } from '../conditions.js';
 import { guardPromote, guardQuorumWithout } from '../guards/guards.js';
 import type { ObservedState } from '../observed-state.js';
 import { blockOutcome, type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
-import { crashCause } from './crash-causes.js';
-import { databaseStartBlocker, writesLostOutcome } from './database-rules.js';
+import { crashCause, logCommandEvidence } from './crash-causes.js';
 
-/** How long the result of a WAL check remains valid. After that, the check is repeated before etcd starts. */
-const comparedMsMax = 10_000;
-/**
- * If the cluster has quorum but no other agent is reachable, how long to wait for an agent to respond before starting
- * etcd. A short wait is safe, because the other members already have every committed write.
- */
-const peerQueryMsMax = 5_000;
-/**
- * If the cluster has no quorum, how long to wait for other agents to confirm that this member's data is current before
- * starting etcd. A member with stale data could form a quorum with a lagging member, and committed writes would be
- * lost. The timeout allows for hosts that boot minutes apart after a power failure, but does not keep the cluster down
- * indefinitely.
- */
-const unreachablePeersMsMax = 5 * 60_000;
-const backoffMsMax = 60_000;
 /** If I/O pressure exceeds this percentage and etcd is unresponsive, the disk is assumed to be the cause. */
 const ioPressureMax = 60;
 /**
@@ -127,144 +98,6 @@ export function restoreFilesRule(observed: ObservedState): HealOutcome {
   return isEtcdRunning(observed)
     ? reportOutcome('restoreFiles', files.why)
     : blockOutcome('restoreFiles', files.why);
-}
-
-/**
- * Starts etcd if it is down and no automatic restart is pending. A manually stopped service is started only after
- * `stoppedMs`, and a disabled or masked service is never started. The WAL must belong to this member and must not be
- * behind any raft position that an agent has recorded for the member. The agent therefore waits, with a timeout, for
- * its peers to report those positions.
- */
-export function startEtcdRule(observed: ObservedState): HealOutcome {
-  const { service, data, policy } = observed;
-  if (data.kind === 'unknown' && data.started) {
-    const reason = `cannot inspect the data directory, which may still contain data: ${data.why}`;
-    return isEtcdRunning(observed)
-      ? reportOutcome('startEtcd/dataDirUnseen', reason)
-      : blockOutcome('startEtcd/dataDirUnseen', reason);
-  }
-  // Start etcd even if the WAL header is unreadable. If etcd then exits, its error shows whether a repair is needed.
-  const damaged = data.wal.kind === 'unreadable' && data.startedHere;
-  if (!isStopped(observed) || (data.wal.kind !== 'present' && !damaged)) return noAction;
-  if (data.wal.kind === 'present' && data.wal.memberId !== observed.localNode.memberId)
-    return blockOutcome(
-      'startEtcd',
-      `the WAL belongs to member ${data.wal.memberId}, which is not in the member list`,
-    );
-  if (service.kind === 'missing')
-    return blockOutcome('startEtcd/noService', 'there is no etcd service on this host');
-  if (service.kind === 'masked' || service.enabled === 'no')
-    return blockOutcome(
-      'startEtcd/masked',
-      `etcd.service is ${service.kind === 'masked' ? 'masked' : 'disabled'}`,
-    );
-  if (isManuallyStopped(observed) && service.forMs < policy.stoppedMs)
-    return blockOutcome(
-      service.isStopPlanned ? 'startEtcd' : 'startEtcd/stoppedByHand',
-      `etcd was stopped ${service.isStopPlanned ? 'for a planned operation' : 'manually'}; starting it again in ${formatDuration(policy.stoppedMs - service.forMs)}`,
-      {
-        forMs: service.forMs,
-      },
-    );
-  return startAfterChecks('startEtcd', observed);
-}
-
-/**
- * Starts etcd once the restart backoff has elapsed, the WAL and the database have been checked, and the other agents have
- * responded or timed out. The caller must ensure that etcd is down and that the data belongs to this member.
- */
-export function startAfterChecks(rule: WaitRule, observed: ObservedState): HealOutcome {
-  const { service, disk, peers, localNode } = observed;
-  if (localNode.versionBlocker !== undefined)
-    return blockOutcome(`${rule}/versionSkipped`, localNode.versionBlocker);
-  // During a repair, the comparison may describe the data that was quarantined.
-  const comparison = disk.kind === 'checked' && observed.journal === undefined ? disk.comparison : undefined;
-  if (comparison?.lostWrites !== undefined) return writesLostOutcome(observed, comparison);
-  const blocker = databaseStartBlocker(rule, observed);
-  // The WAL matters only once the member can be started or replaced.
-  if (observed.database?.kind === 'damaged' && observed.cluster.kind === 'unknown')
-    return blocker ?? noAction;
-  // An operator who starts etcd has probably fixed the cause of the failures.
-  const skipsBackoff = service.failedStarts === 0 || service.isStartWaiting === true;
-  const waitMs = skipsBackoff ? 0 : Math.min(1_000 * 2 ** (service.failedStarts - 1), backoffMsMax);
-  // If a start condition failed, etcd did not run, so its log has no reason.
-  const why = (service.kind === 'conditionFailed' ? service.detail : observed.exits.text).slice(0, 200);
-  if (service.forMs < waitMs)
-    return blockOutcome(
-      `${rule}/${crashCause(observed)}`,
-      `etcd failed to start; attempt ${service.failedStarts + 1} in ${formatDuration(waitMs - service.forMs)}${why === '' ? '' : `: ${why}`}`,
-      logCommandEvidence(observed),
-    );
-  const isQuorumNew = comparison?.hadQuorum === false && observed.cluster.kind === 'known';
-  if (disk.kind === 'notChecked' || disk.forMs > comparedMsMax || isQuorumNew)
-    return stepOutcome(
-      rule,
-      { kind: 'checkDisk' },
-      "checking that this member's WAL has not lost any entries",
-    );
-  if (disk.behind)
-    return blockOutcome(
-      `${rule}/diskBehind`,
-      `${disk.why}, which is behind this member's last recorded raft log position`,
-    );
-  if (blocker !== undefined) return blocker;
-  const peerDelay = startDelayForPeers(observed);
-  if (peerDelay !== undefined)
-    return blockOutcome(
-      `${rule}/askingOthers`,
-      `etcd starts anyway in ${formatDuration(peerDelay.forMs)}; waiting for the other agents to rule out stale data (${disk.why}): ${peerDelay.why}`,
-      Object.fromEntries(
-        peers.flatMap((peer) => (peer.kind === 'silent' ? [[peer.node, peer.why.slice(0, 200)]] : [])),
-      ),
-    );
-  return stepOutcome(
-    rule,
-    { kind: 'startEtcd' },
-    `${disk.why}, and no agent recorded a later raft log position for this member${unreachablePeersSuffix(observed)}`,
-    {
-      asked: peers.filter(({ kind }) => kind === 'up').length,
-      ...(observed.database?.kind === 'overridden' && { overridden: observed.database.reason }),
-    },
-  );
-}
-
-/**
- * Returns how much longer to delay starting etcd, and why, or undefined if it can start now. The delay gives the other
- * agents time to report this member's last known raft position.
- */
-function startDelayForPeers(
-  observed: ObservedState,
-): { readonly forMs: number; readonly why: string } | undefined {
-  const { cluster, durations } = observed;
-  const wait = (forMs: number, why: string) => (forMs > 0 ? { forMs, why } : undefined);
-  const isolated = isIsolated(observed);
-  if (cluster.kind === 'known')
-    return isolated ? wait(peerQueryMsMax - (durations.alone ?? 0), 'no agent is responding') : undefined;
-  const unreachable = unreachableQuorumPeers(observed);
-  if (unreachable.length === 0) return undefined;
-  // Enforce an overall deadline, so that an intermittently reachable agent cannot extend the wait indefinitely.
-  const inAllMs = unreachablePeersMsMax - (durations.unasked ?? 0);
-  if (isolated) return wait(inAllMs, 'no agent is responding, and no quorum is reachable');
-  return wait(
-    Math.min(timers.someUnaskedMsMax - (durations.someUnasked ?? 0), inAllMs),
-    `no quorum is reachable; still waiting for ${namesOf(unreachable)}, which may have a record of this member's latest writes`,
-  );
-}
-
-/** Returns a message suffix that describes the unreachable agents, or '' if there is nothing to report. */
-function unreachablePeersSuffix(observed: ObservedState): string {
-  const { cluster, durations } = observed;
-  const seesQuorum = cluster.kind === 'known';
-  if (isIsolated(observed))
-    return `; no other agent could be reached for ${formatDuration((seesQuorum ? durations.alone : durations.unasked) ?? 0)}`;
-  const unreachable = seesQuorum ? [] : unreachableQuorumPeers(observed);
-  return unreachable.length === 0
-    ? ''
-    : `; ${namesOf(unreachable)} could not be reached for ${formatDuration(durations.unasked ?? 0)}`;
-}
-
-function namesOf(peers: ObservedState['peers']): string {
-  return peers.map(({ node }) => node).join(', ');
 }
 
 /**
@@ -385,14 +218,6 @@ export function etcdCrashesRule(observed: ObservedState): HealOutcome {
     `etcd exited ${times}; next start in ${formatDuration(crashes.retryInMs ?? 0)}; ${words === '' ? 'no reason found in its log yet' : `last log line: ${words}`}`,
     { ends: crashes.inARow, ...logCommandEvidence(observed) },
   );
-}
-
-/**
- * Returns the command for viewing the etcd log, which the coordinator includes in its advice. The command is omitted if
- * etcd logs to the systemd journal.
- */
-function logCommandEvidence({ service }: ObservedState): DecisionEvidence {
-  return service.logCommand === undefined ? {} : { log: service.logCommand };
 }
 
 /**

@@ -106,19 +106,6 @@ describe('missing etcd data on the local node', () => {
     ],
     ['only one voter is healthy', { cluster: cluster([0, 1, 2], [0]) }, /quorum: 1 of 3 .* 2 needed/],
     ['the cluster has only two voters', { cluster: cluster([0, 2], [0]) }, /quorum: at least three/],
-    [
-      'the previous repair has just finished',
-      {
-        history: [
-          {
-            rule: 'rejoinDataGone',
-            startedMs: observed().wallMs - 40_000,
-            endedMs: observed().wallMs - 20_000,
-          },
-        ],
-      },
-      /notFlapping: .*next repair in 40 s/,
-    ],
   ])('is not repaired, and the reason is reported, if %s', (_, change, reason) => {
     expectWaiting(wipedState(change), reason);
   });
@@ -362,15 +349,12 @@ describe('each rejoin rule, before the safety checks', () => {
     expect(resultOf('rejoinDataGone', wipedState({ ...twin, durations }))).toBe(9);
   });
 
-  it('keeps corrupt data if etcd runs again, or if the WAL has not been checked', () => {
+  it('keeps corrupt data if etcd runs again', () => {
     expectReplacedUnless(
       'rejoinCorrupt',
       { exits: { corruptInARow: 3, code: '', text: '' } },
       { running, twin },
     );
-    expect(
-      resultOf('rejoinCorrupt', { database: { kind: 'damaged', reason: '', override: '' } }),
-    ).toBeUndefined();
   });
 
   it("replaces a previous member's data only if every member list confirms its successor", () => {

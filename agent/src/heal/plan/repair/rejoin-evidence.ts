@@ -3,6 +3,7 @@
  * checks (guards.ts) decide whether the repair may start. A member is never replaced solely because it is unresponsive,
  * has raised an alarm or has logged an unrecognized error.
  */
+
 import { type MemberId, quorum } from '@etcd-agent/etcd';
 import { type DecisionEvidence, formatDuration, type WaitRule } from '@etcd-agent/protocol';
 import {
@@ -14,7 +15,8 @@ import {
   localMemberId,
   previousClusterReason,
 } from '../conditions.js';
-import { localMemberEntry, voterCountsWithout } from '../guards/guards.js';
+import { isManualJoinWaiting, localMemberEntry, voterCountsWithout } from '../guards/guards.js';
+import { compareLogIfDue } from '../guards/last-copy.js';
 import type { ObservedState } from '../observed-state.js';
 import { blockOutcome, type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
 import { unresolvedDivergence } from './divergence-rules.js';
@@ -53,6 +55,11 @@ export const rejoinRules: Readonly<Record<RejoinRule, (observed: ObservedState) 
   rejoinHashDiffers,
   replaceMember,
 };
+
+/** If this is true, no rule waits for an operator to act first. */
+export function isReplacementRequested(observed: ObservedState): boolean {
+  return observed.order !== undefined || isManualJoinWaiting(observed);
+}
 
 /**
  * Triggers a rejoin if this node missed a cluster restore, that is, if the cluster ID in its WAL is one that the member
@@ -128,7 +135,9 @@ function rejoinDataGone(observed: ObservedState): RejoinFinding {
   }
   const oldId = memberToReplace(observed);
   if (oldId === undefined) return twoHosts(observed, 'rejoinDataGone');
-  if (isManuallyStopped(observed) && service.forMs < policy.stoppedMs)
+  const removal = awaitManualRejoin(observed);
+  if (removal !== undefined) return removal;
+  if (isManuallyStopped(observed) && service.forMs < policy.stoppedMs && !isReplacementRequested(observed))
     return blockOutcome(
       'rejoinDataGone',
       `etcd was stopped manually and its WAL is missing; checking again in ${formatDuration(policy.stoppedMs - service.forMs)}`,
@@ -145,7 +154,7 @@ function rejoinDataGone(observed: ObservedState): RejoinFinding {
 
 /**
  * Detects corrupt data. Any one of the following is sufficient evidence:
- * - etcd is stopped, and the check of its database found damage.
+ * - The check of its database found damage.
  * - etcd failed to start three times in a row with a known corruption error.
  * - etcd failed once with the `tocommit` panic, which indicates lost log entries.
  * - etcd failed to start three times with an unrecognized error, and a scan of its WAL found corruption.
@@ -157,12 +166,7 @@ function rejoinCorrupt(observed: ObservedState): RejoinFinding {
   if (disk.kind === 'checked' && disk.behind && disk.damaged)
     return rejoinBehind('rejoinCorrupt', observed, disk);
   const enough = exits.code === 'tocommit' ? 1 : corruptExitsMin;
-  // The WAL next to a damaged database may still be the only copy of writes that the cluster has lost.
-  const isDamaged =
-    database?.kind === 'damaged' &&
-    disk.kind === 'checked' &&
-    disk.comparison?.hadQuorum !== false &&
-    disk.comparison?.lostWrites === undefined;
+  const isDamaged = database?.kind === 'damaged' && observed.cluster.kind === 'known';
   if (!isDamaged && (exits.corruptInARow === 0 || service.kind === 'active')) return noAction;
   const oldId = memberToReplace(observed);
   if (oldId === undefined) return twoHosts(observed, 'rejoinCorrupt');
@@ -264,7 +268,7 @@ function rejoinBehind(
  * been missing from the other members' lists for at least `removedMs`.
  */
 function rejoinRemoved(observed: ObservedState): RejoinFinding {
-  const { durations, policy, localNode } = observed;
+  const { durations, localNode } = observed;
   const removedMs = durations.removed ?? 0;
   if (removedMs === 0 && !isDropped(observed)) return noAction;
   const id = localMemberId(observed);
@@ -276,17 +280,28 @@ function rejoinRemoved(observed: ObservedState): RejoinFinding {
       `member ${id} was removed intentionally: ${localNode.removedBy}`,
     );
   }
-  if (removedMs < policy.removedMs) {
-    const inMs = policy.removedMs - removedMs;
-    return reportOutcome(
-      'rejoinRemoved',
-      `member ${id} is no longer in the member list; this node will rejoin in ${formatDuration(inMs)}`,
-      {
-        removedMs,
-      },
-    );
-  }
-  return found(id, `member ${id} was removed manually`, { removedMs });
+  return (
+    compareLogIfDue('rejoinRemoved', observed, false) ??
+    awaitManualRejoin(observed) ??
+    found(id, `member ${id} was removed manually`, { removedMs })
+  );
+}
+
+/** Gives an operator who has removed the member time to wipe its data and add it again. */
+function awaitManualRejoin(observed: ObservedState): HealOutcome | undefined {
+  const { removed: removedMs } = observed.durations;
+  if (removedMs === undefined || observed.localNode.removedBy !== undefined) return undefined;
+  const inMs = observed.policy.removedMs - removedMs;
+  if (inMs <= 0 || isReplacementRequested(observed)) return undefined;
+  const isAutomatic = observed.pause === undefined && observed.policy.mode === 'heal';
+  const next = isAutomatic
+    ? `this node will rejoin in ${formatDuration(inMs)}`
+    : 'healing is off, so it is not added again';
+  return blockOutcome(
+    'rejoinRemoved',
+    `member ${localMemberId(observed)} is no longer in the member list; ${next}`,
+    { removedMs },
+  );
 }
 
 /**

@@ -142,6 +142,7 @@ export function observed(change: Partial<ObservedState> = {}): ObservedState {
       fileSystem: 'same',
     },
     disk: { kind: 'notChecked' },
+    log: { kind: 'matches', forMs: 0 },
     files: { kind: 'intact' },
     own: {
       kind: 'answers',

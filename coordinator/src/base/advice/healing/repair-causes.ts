@@ -48,6 +48,13 @@ export const repairCauseAdvice = {
     cause: 'the member failed again after its last repair, so the next repair is delayed',
     next: watchEvents,
   },
+  lastCopy: {
+    cause: 'the member may have writes that the cluster lacks, and no other agent responds to rule that out',
+    next: ({ node }) => [
+      'on the other nodes: systemctl start etcd-agent',
+      `to replace the member anyway, and keep its data: ${coordinator()} member replace ${node}`,
+    ],
+  },
   certificate: {
     cause: "the node's certificates are missing, expired or not valid yet",
     next: reissueCertificates,

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { FakeNode } from '../testing/fake-node.js';
 import type { WalContents } from '../testing/wal-segment.js';
-import { committedEntryDigest } from './committed-entry.js';
+import { logEntryDigest } from './log-entry.js';
 
 function digestOfSecond(wal: Partial<WalContents>): Promise<string | null> {
   const node = new FakeNode();
   node.writeData(wal);
-  return committedEntryDigest(node.host.files, node.dataDir, 2);
+  return logEntryDigest(node.host.files, node.dataDir, 2);
 }
 
 it('the digest depends on the term and data of the requested entry only', async () => {
