@@ -54,6 +54,11 @@ export const capabilityLevels = {
   groupedDeletions: 12,
   /** Reviews snapshots on the host, and transfers them to other hosts. */
   hostTransfers: 12,
+
+  /** `node.retire`. */
+  retirement: 13,
+  /** `snapshot.check` accepts `withWarnings`. */
+  snapshotWarnings: 13,
 } as const;
 
 export type Capability = keyof typeof capabilityLevels;
