@@ -19,6 +19,7 @@ Exits with 0 only if every run passes.
   --maintenance    fill each database with a write load
   --slowness       slow down the leader's disk
   --damage         change a value silently, and let other members copy it
+  --forced         run one member with --force-new-cluster
   --plant NAME     disable a guard, which the invariants must detect
   --scenarios      run the scenarios instead of seeds
   --scenario NAME  run the scenarios whose names contain NAME
@@ -46,6 +47,7 @@ await runScript(async () => {
       maintenance: { type: 'boolean', default: false },
       slowness: { type: 'boolean', default: false },
       damage: { type: 'boolean', default: false },
+      forced: { type: 'boolean', default: false },
       pairs: { type: 'boolean', default: false },
       pair: { type: 'string' },
       verbose: { type: 'boolean', default: false },
@@ -83,9 +85,13 @@ await runScript(async () => {
     ...plantedSlownessBugs,
     ...plantedDamageBugs,
   });
-  const { damageSeedPrefix, maintenanceSeedPrefix, operatorSeedPrefixes, slownessSeedPrefix } = await import(
-    join(worlds, 'run-seed.js')
-  );
+  const {
+    damageSeedPrefix,
+    forcedSeedPrefix,
+    maintenanceSeedPrefix,
+    operatorSeedPrefixes,
+    slownessSeedPrefix,
+  } = await import(join(worlds, 'run-seed.js'));
   const { describeFailure } = await import(join(worlds, 'describe-failure.js'));
   if (values.plant !== undefined && !plantNames.includes(values.plant))
     throw new Failure({
@@ -97,6 +103,7 @@ await runScript(async () => {
     maintenance: maintenanceSeedPrefix,
     slowness: slownessSeedPrefix,
     damage: damageSeedPrefix,
+    forced: forcedSeedPrefix,
     ...operatorSeedPrefixes,
   };
   const kind = Object.keys(prefixes).find((name) => values[name]);

@@ -3,6 +3,7 @@
 import { testRotation } from '../../support/rotation.js';
 import {
   damageSeedPrefix,
+  forcedSeedPrefix,
   maintenanceSeedPrefix,
   operatorActivityOf,
   slownessSeedPrefix,
@@ -44,6 +45,7 @@ function commandOf(job: SimulationJob): string {
           job.seed.startsWith(maintenanceSeedPrefix) ? 'maintenance' : operatorActivityOf(job.seed),
           job.seed.startsWith(slownessSeedPrefix) ? 'slowness' : undefined,
           job.seed.startsWith(damageSeedPrefix) ? 'damage' : undefined,
+          job.seed.startsWith(forcedSeedPrefix) ? 'forced' : undefined,
           'seeds 1',
           `from ${job.seed.replace(/^\D/, '')}`,
           job.plant && `plant ${job.plant}`,

@@ -149,6 +149,19 @@ export function cloneDisk(disk: EtcdDisk): EtcdDisk {
   };
 }
 
+/**
+ * Does what `--force-new-cluster` does at startup. The IDs and the term stay. Uncommitted entries are discarded, and
+ * committed removals of all other members take their place.
+ */
+export function forceNewCluster({ log, hardState, applied, memberId }: EtcdDisk): void {
+  log.length = hardState.commit;
+  for (const { id } of applied.members) {
+    if (id === memberId) continue;
+    log.push({ term: hardState.term, index: log.length + 1, command: { kind: 'remove', memberId: id } });
+  }
+  hardState.commit = log.length;
+}
+
 /** Changes a value without going through raft. Only a hash comparison detects it. */
 export function corruptSilently(disk: EtcdDisk, key: string, value: string): void {
   const { applied } = disk;

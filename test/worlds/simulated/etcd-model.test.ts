@@ -182,6 +182,26 @@ describe('the WAL of a simulated disk', () => {
   });
 });
 
+describe('a simulated --force-new-cluster', () => {
+  it('keeps the IDs, discards uncommitted entries, and makes the other members exit as removed', async () => {
+    const cluster = await ModelCluster.started('forced');
+    const forced = cluster.leader();
+    const others = cluster.followers();
+    const { clusterId, memberId } = forced.disk!;
+    await cluster.call(forced.admin.put('committed', '1'));
+    for (const { node } of others) cluster.network.cut(forced.node, node);
+    expect(await cluster.kindOf(forced.admin.put('uncommitted', '1'))).toBe('deadline');
+    forced.kill();
+    cluster.network.healAll();
+    forced.start({ forceNewCluster: true });
+    await cluster.wait(5_000);
+    expect(await cluster.call(forced.admin.status())).toMatchObject({ clusterId, memberId });
+    expect(await cluster.call(forced.admin.memberList({ linearizable: true }))).toHaveLength(1);
+    expect([...forced.disk!.applied.store.keys()]).toEqual(['committed']);
+    for (const { lastExit } of others) expect(lastExit?.lastWords).toContain('permanently removed');
+  });
+});
+
 describe('a simulated repair', () => {
   it.each(['3.4.23', '3.5.16', '3.5.30'])('replaces a wiped member with a learner on %s', async (version) => {
     const cluster = await ModelCluster.started(`repair ${version}`, version);

@@ -10,7 +10,7 @@ import { rulesForVersion } from './etcd-rules.js';
 import { EtcdWorld } from './etcd-world.js';
 import type { SimNetwork } from './network.js';
 
-/** The settings of etcd.conf that the model uses. */
+/** The settings of etcd.conf that the model uses, and a flag that only an operator passes. */
 export type EtcdConf = Pick<
   EtcdConfSettings,
   | 'name'
@@ -22,7 +22,7 @@ export type EtcdConf = Pick<
   | 'heartbeatInterval'
   | 'electionTimeout'
   | 'quotaBackendBytes'
->;
+> & { readonly forceNewCluster?: boolean };
 
 export interface EtcdModelOptions {
   readonly clock: SimClock;

@@ -5,7 +5,13 @@
 import { effectiveQuota, type MemberId } from '@etcd-agent/etcd';
 import type { ExitCause } from '@etcd-agent/platform';
 import type { ApplyResult } from './etcd-apply.js';
-import type { EtcdDisk, LogEntry, MemberRow, RaftCommand } from './etcd-disk.js';
+import {
+  type EtcdDisk,
+  forceNewCluster,
+  type LogEntry,
+  type MemberRow,
+  type RaftCommand,
+} from './etcd-disk.js';
 import { resolveStartupDisk, type StartupResult } from './etcd-join.js';
 import type { EtcdCallbacks, EtcdConf, EtcdProcess } from './etcd-model.js';
 import { Raft, type RaftMessage } from './etcd-raft.js';
@@ -237,6 +243,7 @@ export class SimEtcd implements EtcdProcess {
     }
     this.world.starting(this, disk, startup.kind === 'fresh');
     this.#disk = disk;
+    if (startup.kind === 'kept' && this.conf.forceNewCluster) forceNewCluster(disk);
     if (startup.kind === 'fresh') {
       this.#joinList = startup.list;
       this.world.setDisk(this.node, disk);

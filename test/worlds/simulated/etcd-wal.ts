@@ -1,54 +1,107 @@
 /**
- * Encodes one WAL segment for a simulated disk, with the parts that production code reads: the IDs, the hard state and
- * the newest entry. A segment is a sequence of frames, each an 8-byte length followed by a protobuf record of type,
- * checksum and data. Checksums are CRC-32C, chained over the data of all records.
+ * Encodes the WAL of a simulated disk, with the parts that production code reads: the IDs, the hard state and the
+ * entries. A segment is a sequence of frames, each an 8-byte length followed by a protobuf record of type, checksum and
+ * data. Checksums are CRC-32C, chained over the data of all records.
  */
-import { type EtcdDisk, lastLogEntry } from './etcd-disk.js';
+import type { EtcdDisk, LogEntry } from './etcd-disk.js';
 
 export const walRecordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 };
 
-/** The frames written to a segment so far, and the running checksum of their data. */
+/** The part of a WAL that has been encoded so far. */
 export interface WrittenWal {
+  /** The older segments, by file name. */
+  readonly completed: ReadonlyMap<string, Uint8Array>;
+  /** The newest segment's file name and frames, and the running checksum of their data. */
+  readonly name: string;
   readonly frames: Uint8Array;
   readonly crc: number;
-  /** The state that the last frames encode. */
+  /** The log and the hard state that the frames encode. */
+  readonly log: readonly LogEntry[];
   readonly state: string;
 }
 
-/**
- * Returns a segment that ends with the disk's newest entry and hard state, followed by zeros as in a preallocated file.
- * Like a real WAL it is append-only, so bytes that were already read never move.
- */
+/** Returns the newest segment, followed by zeros as in a preallocated file. */
 export function encodeWal(disk: EtcdDisk): Uint8Array {
-  const last = lastLogEntry(disk);
-  const { term, vote, commit } = disk.hardState;
-  const state = `${last.index} ${last.term} ${term} ${vote} ${commit}`;
-  if (disk.written?.state !== state) {
-    const { frames, crc } = disk.written ?? headOf(disk);
-    const added = new WalFrames(crc);
-    if (last.index > 0)
-      added.add(
-        walRecordType.entry,
-        encodeProtobuf([1, 0n], [2, BigInt(last.term)], [3, BigInt(last.index)]),
-      );
-    if (term > 0) {
-      const candidate = BigInt(vote === undefined ? 0 : `0x${vote}`);
-      added.add(walRecordType.state, encodeProtobuf([1, BigInt(term)], [2, candidate], [3, BigInt(commit)]));
-    }
-    disk.written = { frames: Buffer.concat([frames, ...added.frames]), crc: added.crc, state };
-  }
-  return Buffer.concat([disk.written.frames, new Uint8Array(preallocatedBytes)]);
+  return Buffer.concat([flushWal(disk).frames, new Uint8Array(preallocatedBytes)]);
 }
 
-function headOf({ memberId, clusterId }: EtcdDisk): Omit<WrittenWal, 'state'> {
-  const head = new WalFrames(0);
+/** Lists the segments without encoding new entries. */
+export function writtenWal(disk: EtcdDisk): WrittenWal {
+  if (disk.written !== undefined) return disk.written;
+  const head = segmentHead(disk, 0);
+  head.add(walRecordType.snapshot, encodeProtobuf([1, 0n], [2, 0n]));
+  const frames = Buffer.concat(head.frames);
+  disk.written = { completed: new Map(), name: segmentName(0, 0), frames, crc: head.crc, log: [], state: '' };
+  return disk.written;
+}
+
+/** Begins a new segment, as etcd does after 64 MB. */
+export function cutWal(disk: EtcdDisk): void {
+  const { completed, name, frames, crc, log } = flushWal(disk);
+  const head = segmentHead(disk, crc);
+  disk.written = {
+    completed: new Map(completed).set(name, frames),
+    name: segmentName(Number.parseInt(name, 16) + 1, log.length + 1),
+    frames: Buffer.concat(head.frames),
+    crc: head.crc,
+    log,
+    state: '',
+  };
+  flushWal(disk);
+}
+
+/** Deletes all segments but the newest. */
+export function purgeWal(disk: EtcdDisk): void {
+  disk.written = { ...writtenWal(disk), completed: new Map() };
+}
+
+/** Like a real WAL, this only appends: an entry supersedes all earlier records at or above its index. */
+function flushWal(disk: EtcdDisk): WrittenWal {
+  const written = writtenWal(disk);
+  const { log } = disk;
+  const { term, vote, commit } = disk.hardState;
+  const state = `${term} ${vote} ${commit}`;
+  const unchanged = log.findLastIndex((entry, at) => entry === written.log[at]) + 1;
+  if (unchanged === log.length && state === written.state) return written;
+  const added = new WalFrames(written.crc);
+  for (const entry of log.slice(unchanged)) added.add(walRecordType.entry, encodeEntry(entry));
+  if (term > 0) {
+    const candidate = BigInt(vote === undefined ? 0 : `0x${vote}`);
+    added.add(walRecordType.state, encodeProtobuf([1, BigInt(term)], [2, candidate], [3, BigInt(commit)]));
+  }
+  const frames = Buffer.concat([written.frames, ...added.frames]);
+  disk.written = { ...written, frames, crc: added.crc, log: [...log], state };
+  return disk.written;
+}
+
+/** The members share their entry objects, so each is encoded once. */
+const encodedEntries = new WeakMap<LogEntry, Uint8Array>();
+
+/** The data is only a request ID, which suffices to distinguish entries. A new leader's entry is empty. */
+function encodeEntry(entry: LogEntry): Uint8Array {
+  let bytes = encodedEntries.get(entry);
+  if (bytes === undefined) {
+    const { term, index, command, request } = entry;
+    const id = crc32c(Buffer.from(request ?? JSON.stringify(command)), 0);
+    const data = command.kind === 'nothing' ? new Uint8Array() : encodeProtobuf([1, BigInt(id)]);
+    bytes = encodeProtobuf([1, 0n], [2, BigInt(term)], [3, BigInt(index)], [4, data]);
+    encodedEntries.set(entry, bytes);
+  }
+  return bytes;
+}
+
+function segmentHead({ memberId, clusterId }: EtcdDisk, crc: number): WalFrames {
+  const head = new WalFrames(crc);
   head.add(walRecordType.crc, undefined);
   head.add(
     walRecordType.metadata,
     encodeProtobuf([1, BigInt(`0x${memberId}`)], [2, BigInt(`0x${clusterId}`)]),
   );
-  head.add(walRecordType.snapshot, encodeProtobuf([1, 0n], [2, 0n]));
-  return { frames: Buffer.concat(head.frames), crc: head.crc };
+  return head;
+}
+
+function segmentName(sequence: number, firstIndex: number): string {
+  return `${[sequence, firstIndex].map((number) => number.toString(16).padStart(16, '0')).join('-')}.wal`;
 }
 
 export class WalFrames {

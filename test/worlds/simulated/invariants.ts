@@ -14,7 +14,7 @@ import { hasWrittenDecision } from './sim-events.js';
 import type { AgentAction } from './sim-host.js';
 
 export interface InvariantViolation {
-  readonly invariant: `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17 | 18 | 19 | 20 | 21 | 22 | 23 | 24}`;
+  readonly invariant: `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17 | 18 | 19 | 20 | 21 | 22 | 23 | 24 | 25}`;
   readonly atMs: number;
   readonly what: string;
 }
@@ -53,6 +53,9 @@ const reconnectedMsMax = 1_000;
  */
 const misledMsMax = 240_000;
 
+/** These are judged against one committed log and its member list. */
+const singleHistoryInvariants: readonly InvariantViolation['invariant'][] = ['I1', 'I2', 'I3', 'I5', 'I7'];
+
 export class SafetyInvariants {
   readonly breaches: InvariantViolation[] = [];
   /** By cluster ID. A restore creates a new cluster, and the old one may keep running alongside it. */
@@ -65,6 +68,8 @@ export class SafetyInvariants {
   readonly #agentRemoves = new Set<string>();
   /** The number of agent actions so far. */
   acts = 0;
+  /** Set once `--force-new-cluster` may have created a second history under the same cluster ID. */
+  isForked = false;
   /** When each pair of hosts was last seen partitioned. */
   readonly #lastPartitionedMs = new Map<string, number>();
   /** When each host's etcd was last started. */
@@ -124,7 +129,7 @@ export class SafetyInvariants {
 
   /** The run can stop: an invariant is violated, or writes were unavoidably lost and an operator must decide. */
   get isOver(): boolean {
-    return this.breaches.length > 0 || this.#hasLostWrites;
+    return this.breaches.length > 0 || (this.#hasLostWrites && !this.isForked);
   }
 
   /** Starts checking `cluster`, whose agents are now running. */
@@ -526,6 +531,7 @@ export class SafetyInvariants {
   }
 
   #breach(invariant: InvariantViolation['invariant'], what: string): void {
+    if (this.isForked && singleHistoryInvariants.includes(invariant)) return;
     const atMs = this.#cluster?.clock.nowMs ?? 0;
     this.breaches.push({ invariant, atMs, what });
     this.#cluster?.log.add('BREACH', `${invariant} ${what}`);

@@ -45,6 +45,8 @@ export const maintenanceSeedPrefix = 'm';
 export const slownessSeedPrefix = 's';
 /** The prefix of the seeds that run-damage.ts runs. */
 export const damageSeedPrefix = 'd';
+/** The prefix of the seeds that run-forced.ts runs. */
+export const forcedSeedPrefix = 'f';
 
 export function operatorActivityOf(seed: string): OperatorActivity | undefined {
   return (['restores', 'changes'] as const).find((each) => seed.startsWith(operatorSeedPrefixes[each]));

@@ -7,11 +7,13 @@ import { type PlantedBugOptions, plantedChangeBugs } from './change-bugs.js';
 import { plantedMaintenanceBugs } from './maintenance-bugs.js';
 import { forgottenMemberEntryBug, plantedBugs, plantedScenarioBugs } from './planted-bugs.js';
 import { plantedDamageBugs, runDamageSeed } from './run-damage.js';
+import { runForcedSeed } from './run-forced.js';
 import { runMaintenance } from './run-maintenance.js';
 import { runFaultPair } from './run-pair.js';
 import { runScenario } from './run-scenario.js';
 import {
   damageSeedPrefix,
+  forcedSeedPrefix,
   maintenanceSeedPrefix,
   runSeed,
   type SimulationResult,
@@ -126,6 +128,8 @@ function once(job: SimulationJob): Promise<SimulationResult> {
     return runSlownessSeed(job.seed, plantedIn(job.plant ?? ''));
   if (job.kind === 'seed' && job.seed.startsWith(damageSeedPrefix))
     return runDamageSeed(job.seed, plantedIn(job.plant ?? ''));
+  if (job.kind === 'seed' && job.seed.startsWith(forcedSeedPrefix))
+    return runForcedSeed(job.seed, plantedIn(job.plant ?? ''));
   if (job.kind === 'seed')
     return (job.seed.startsWith(maintenanceSeedPrefix) ? runMaintenance : runSeed)(
       job.seed,

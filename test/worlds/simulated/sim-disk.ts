@@ -6,6 +6,7 @@
 import { dirname } from 'node:path';
 import { FileError, type FileStatus } from '@etcd-agent/platform';
 import { cloneDisk, diskCorruptions, type EtcdDisk, encodeWal } from './etcd-disk.js';
+import { writtenWal } from './etcd-wal.js';
 
 interface Inode {
   readonly ino: number;
@@ -118,9 +119,8 @@ export class SimDisk {
 
   /** Returns the start of a file. For a WAL, that is the metadata with its IDs. */
   readHead(path: string): Uint8Array {
-    const parts = partsOf(path);
     const member = this.entry(parentOf(parentOf(path)));
-    return member?.kind === 'member' && parts.at(-1) === walSegment ? walHead(member.disk) : this.read(path);
+    return member?.kind === 'member' && path.endsWith('.wal') ? walHead(member.disk) : this.read(path);
   }
 
   list(path: string): readonly string[] {
@@ -360,12 +360,14 @@ function partsOf(path: string): readonly string[] {
   return parts;
 }
 
-const walSegment = '0000000000000000-0000000000000000.wal';
-
 const memberNames: readonly string[] = ['snap', 'wal'];
 
 function filesOf({ disk }: SimMember, directory: 'wal' | 'snap'): ReadonlyMap<string, () => Uint8Array> {
-  if (directory === 'wal') return new Map([[walSegment, () => walBytes(disk)]]);
+  if (directory === 'wal') {
+    const { completed, name } = writtenWal(disk);
+    const older = [...completed].map(([each, bytes]) => [each, () => bytes] as const);
+    return new Map([...older, [name, () => walBytes(disk)]]);
+  }
   const files = new Map([['db', () => database]]);
   if (disk.raftSnapshot === undefined) return files;
   const { term, index } = disk.raftSnapshot;

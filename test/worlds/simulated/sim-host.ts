@@ -173,6 +173,7 @@ export class SimHost {
       healer,
       peerView: () => this.outside.core.peerView(this.node, healer),
       independence: async () => (await this.handleRequest('peer.independence', {})).memberId,
+      logEntry: async (index) => (await this.handleRequest('peer.logEntry', { index })).digest,
     };
   }
 

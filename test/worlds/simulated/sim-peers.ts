@@ -11,6 +11,7 @@ export interface ListeningAgent {
   readonly healer: Reconciler['healer'];
   readonly peerView: () => PeerView;
   readonly independence: () => Promise<string | null>;
+  readonly logEntry: (index: number) => Promise<string | null>;
 }
 
 export interface PeersEnvironment {
@@ -74,7 +75,8 @@ export function simPeers({
       request(peer, deadlineMs, (other, send) => void other.independence().then(send, () => {})),
     claimTransfer: (peer, _self, term, deadlineMs) =>
       request(peer, deadlineMs, ({ healer }, send) => void healer.transfers.claim(term).then(send, () => {})),
-    logEntry: () => Promise.reject(new Error('a simulated WAL has no entry data')),
+    logEntry: (peer, _self, index, deadlineMs) =>
+      request(peer, deadlineMs, (other, send) => void other.logEntry(index).then(send, () => {})),
     archive: () => Promise.reject(new Error('simulated agents have no log archive')),
     deliveries: () => Promise.reject(new Error('simulated agents have no webhook')),
     close: () => undefined,

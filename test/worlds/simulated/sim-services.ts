@@ -68,10 +68,16 @@ const startLimit = { withinMs: 60_000, starts: 3 };
 /** The time for fork, exec and the service manager's own latency. */
 const spawnMs = 5;
 const logBytesMax = 64 * 1024;
+const portInUseLogLine =
+  '{"level":"fatal","msg":"discovery failed","error":"listen tcp :2380: bind: address already in use"}';
 
 export class SimService {
   /** Whether systemd has started etcd without an agent's verification, and no agent has started it since. */
   isUnverified = false;
+  /** An operator has added `--force-new-cluster` to the service for one start. */
+  forcesNextStart = false;
+  /** An etcd that an operator runs outside the service. */
+  #inShell: EtcdProcess | undefined;
   #unit: EtcdUnit | undefined;
   #phase: Phase = { kind: 'stopped', result: 'not running' };
   #run: Run | undefined;
@@ -233,6 +239,16 @@ export class SimService {
     this.#requestStart();
   }
 
+  /** Runs `etcd --force-new-cluster` in a shell, with the settings of the stopped service. */
+  forceInShell(): EtcdProcess | undefined {
+    const { disk, etcd, node, version } = this.outside;
+    const conf = readConf(disk, this.#unit!.environmentFile);
+    if (conf === undefined || this.#phase.kind === 'running') return undefined;
+    etcd.setDisk(node, disk.member(this.#unit!.dataDir));
+    this.#inShell = etcd.start(node, { ...conf, forceNewCluster: true }, { onEnd: () => {} }, version());
+    return this.#inShell;
+  }
+
   kill(): void {
     this.#run?.process.kill();
   }
@@ -253,6 +269,7 @@ export class SimService {
     this.#listeners.clear();
     this.#agent = undefined;
     run?.process.kill();
+    this.#inShell?.kill();
     this.#failures = 0;
     this.#starts = [];
   }
@@ -365,6 +382,11 @@ export class SimService {
     this.#starts.push(clock.nowMs);
     const ts = new Date(this.#wallMs()).toISOString();
     this.#write(`{"level":"info","ts":"${ts}","msg":"Running: ","args":["${unit.binary}"]}`);
+    if (this.#inShell?.running) {
+      this.#write(portInUseLogLine);
+      this.#retry({ kind: 'exited', code: 1 });
+      return;
+    }
     etcd.setDisk(node, disk.member(unit.dataDir));
     let run: Run | undefined;
     const callbacks: EtcdCallbacks = {
@@ -375,7 +397,13 @@ export class SimService {
         clock.after(0, () => this.#afterExit(run, cause));
       },
     };
-    const process = etcd.start(node, conf, callbacks, version());
+    const process = etcd.start(
+      node,
+      { ...conf, forceNewCluster: this.forcesNextStart },
+      callbacks,
+      version(),
+    );
+    this.forcesNextStart = false;
     run = { process, startedMs: clock.nowMs, notified: false, hanging: false, stopping: false };
     this.#run = run;
     this.#change();
