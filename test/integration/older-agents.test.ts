@@ -28,12 +28,12 @@ import {
 
 const sampledTest = testSampler(3);
 
-/** 4f304201 and 49b20a35 support every setting, so each runs together with a release that must refuse one. */
+/** 4f304201, 49b20a35 and 289817c6 support every setting, so each runs together with a release that must refuse one. */
 const commits = rotatingVariant([
   ['4f304201', '27d9949'],
   ['49b20a35', '27d9949'],
-  ['15b0a96f'],
-  ['9bfa68d'],
+  ['289817c6', '15b0a96f'],
+  ['289817c6', '9bfa68d'],
 ]);
 const wipedNode = rotatingVariant(['etcd1', 'etcd2']);
 
@@ -106,21 +106,22 @@ withAgentsOf('4f304201', () => {
   );
 });
 
-withAgentsOf('49b20a35', () => {
-  test('a settings change restarts the members of older and current agents', async () => {
-    const pids = cluster.etcdPids();
-    expectExit(await apply(withSetting), 0);
-    for (const node of cluster.nodes) expect(node.confValue('ETCD_SNAPSHOT_COUNT')).toBe('5000');
-    expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
+for (const commit of ['289817c6', '49b20a35'])
+  withAgentsOf(commit, () => {
+    test('a settings change restarts the members of older and current agents', async () => {
+      const pids = cluster.etcdPids();
+      expectExit(await apply(withSetting), 0);
+      for (const node of cluster.nodes) expect(node.confValue('ETCD_SNAPSHOT_COUNT')).toBe('5000');
+      expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
+    });
+
+    test(`the wiped member ${wipedNode} is repaired`, expectWipedMemberRepaired);
+
+    test(
+      "the older release's coordinator can still read the state directory and query the current agent",
+      expectOlderCoordinatorReads,
+    );
   });
-
-  test(`the wiped member ${wipedNode} is repaired`, expectWipedMemberRepaired);
-
-  test(
-    "the older release's coordinator can still read the state directory and query the current agent",
-    expectOlderCoordinatorReads,
-  );
-});
 
 withAgentsOf('15b0a96f', () => {
   const large = 'x'.repeat(1024 ** 2);

@@ -20,7 +20,7 @@ const hasS3 = needs('s3');
  * Every run opens formats 1 and 2 and the latest release's format, and stops at `exit_unless_selected`. The selected
  * formats run their whole test.
  */
-const selected = rotatingSample([3, 5, 4, 7, 8, 10, 6, 9, 1, 11, 2], 6);
+const selected = rotatingSample([3, 5, 4, 7, 8, 10, 6, 9, 1, 11, 2, 12], 6);
 
 /** Serves a fixture's copy of its bucket. */
 const serveBucket = `
@@ -330,13 +330,14 @@ if (selected.includes(10)) {
   );
 }
 
-test.runIf(isRoot)(
-  'format 11 opens after a restore that paused Patroni, and the restore can be undone',
-  () => {
-    const stdout = runFixture(
-      11,
-      '3.5.30',
-      `
+if (selected.includes(11)) {
+  test.runIf(isRoot)(
+    'format 11 opens after a restore that paused Patroni, and the restore can be undone',
+    () => {
+      const stdout = runFixture(
+        11,
+        '3.5.30',
+        `
     values() (eval "$(coordinator env)"; "$ETCDCTL" get "$1" --prefix --print-value-only | xargs)
     echo "keys: $(values key/)"
     echo "config: $(values /service/pg/config)"
@@ -344,16 +345,42 @@ test.runIf(isRoot)(
     coordinator --state imported state import state.sealed --passphrase-file passphrase
     grep pausedPatroni imported/bootstrap.json
     coordinator snapshot verify snapshot.db
-    exit_unless_selected
     coordinator restore undo --yes --confirm playground
     echo "undone: $(values key/)"
   `,
-    );
-    expect(stdout).toContain('keys: value-1 value-2 value-3\n');
-    expect(stdout).toMatch(/^config: .*pause:true/m);
-    expect(stdout).toContain('"restoredRevision": "15"');
-    if (selected.includes(11))
+      );
+      expect(stdout).toContain('keys: value-1 value-2 value-3\n');
+      expect(stdout).toMatch(/^config: .*pause:true/m);
+      expect(stdout).toContain('"restoredRevision": "15"');
       expect(stdout).toContain('undone: value-1 value-2 value-3 lost-by-the-restore\n');
+    },
+  );
+}
+
+test.runIf(isRoot)(
+  'format 12 opens with its damaged backups and an open dispute, which the operator can settle',
+  () => {
+    const stdout = runFixture(
+      12,
+      '3.5.30',
+      `
+    values() (eval "$(coordinator env)"; "$ETCDCTL" get "$1" --prefix --print-value-only | xargs)
+    echo "keys: $(values key/)"
+    coordinator explain etcd0 || test $? = 3
+    coordinator snapshot list -o json
+    coordinator --state imported state import state.sealed --passphrase-file passphrase
+    grep configDigests imported/bootstrap.json
+    coordinator snapshot verify snapshot.db
+    exit_unless_selected
+    coordinator member move-leader etcd0
+    for node in etcd1 etcd2; do coordinator member replace $node --yes; done
+    echo "settled: $(values disputed)"
+  `,
+    );
+    expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+    expect(stdout).toContain('to keep the data of etcd0');
+    expect(stdout).toContain('"kind": "altered"');
+    if (selected.includes(12)) expect(stdout).toContain('settled: first-second\n');
   },
 );
 
