@@ -124,6 +124,16 @@ describe.each(sampledEtcdVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.1
       expect(await admin(1).lock(key, 'b', 1)).toEqual({ kind: 'busy', owner: 'a' });
     });
 
+    it('lets exactly one contender take over a lock without a lease', async () => {
+      const key = '/guard/stale';
+      await admin(0).put(key, 'stale');
+      const outcomes = await Promise.all([0, 1, 2].map((at) => admin(at).lock(key, `owner${at}`, 60)));
+      const held = outcomes.filter((outcome) => outcome.kind === 'held');
+      expect(held).toHaveLength(1);
+      await held[0]!.release();
+      expect(await admin(0).get(key)).toEqual({ kind: 'absent' });
+    });
+
     it('transfers leadership only if the request is sent to the leader', async () => {
       await withStableLeader(members, async (leader) => {
         const [next, other] = members.filter((each) => each !== leader) as [RealEtcdMember, RealEtcdMember];

@@ -100,7 +100,8 @@ export interface EtcdAdmin {
    * must still re-read the cluster state.
    *
    * The lock expires after `ttlSeconds`. etcd enforces a minimum TTL of 1.5 times the election timeout. The call also
-   * succeeds if `owner` already holds the lock, so it can be used to renew or reclaim the lock.
+   * succeeds if `owner` already holds the lock, so it can be used to renew or reclaim the lock. A key that has no
+   * lease, or one of more than 30 minutes, is taken over.
    *
    * Acquiring the lock requires a write, so the call fails with an `alarmed` error while an alarm is active.
    */

@@ -45,6 +45,30 @@ test('releasing an expired lock does not affect its next owner', async () => {
   expect(etcd.values()).toEqual({ lock: 'b' });
 });
 
+test.each([
+  ['no lease', 0n],
+  ['a lease that does not exist', 98n],
+  ['a lease of a day', 99n],
+])('exactly one contender takes over a lock with %s', async (_, lease) => {
+  const { etcd, admin } = await setUp();
+  etcd.leases.set(99n, 86_400);
+  etcd.put('lock', 'stale', lease);
+  const outcomes = await Promise.all(['a', 'b'].map((owner) => admin.lock('lock', owner, 30)));
+  const held = outcomes.filter((outcome) => outcome.kind === 'held');
+  expect(held).toHaveLength(1);
+  await held[0]!.release();
+  expect(etcd.values()).toEqual({});
+  expect([...etcd.leases.keys()]).toEqual([99n]);
+});
+
+test('if leases cannot be read, only a lock without one is taken over', async () => {
+  const { etcd, admin, acquire } = await setUp();
+  etcd.failures.set('LeaseTimeToLive', '7 PERMISSION_DENIED: etcdserver: permission denied');
+  etcd.put('lock', 'stale');
+  await acquire('a');
+  expect(await admin.lock('lock', 'b', 30)).toEqual({ kind: 'busy', owner: 'a' });
+});
+
 test('a release that etcd rejects is reported', async () => {
   const { etcd, acquire } = await setUp();
   const { release } = await acquire('a');

@@ -2,7 +2,7 @@
  * Completes {@link EtcdAdmin} with the calls that use the etcd3 library: membership changes, keys and locks. The other
  * calls are in member-client.ts.
  */
-import type { IMember, IRequestOp } from 'etcd3';
+import type { IKeyValue, IMember, IRequestOp, LeaseClient } from 'etcd3';
 import { memberIdFromUint64, uint64Of } from '../ids.js';
 import { featuresOf, parseEtcdVersion } from '../versions/versions.js';
 import { type EtcdAdmin, EtcdError, type LockOutcome, type Member } from './admin.js';
@@ -10,6 +10,9 @@ import { probeAuth } from './auth-client.js';
 import { etcd3Transport, withEtcd3 } from './etcd3-client.js';
 import { createMemberClient, type EtcdReader } from './member-client.js';
 import { type EtcdConnection, openRpc, type Rpc, type RpcChannelFactory } from './rpc.js';
+
+/** The longest TTL that an agent of any release gives a lock. */
+const lockTtlSecondsMax = 30 * 60;
 
 /**
  * Creates a client with one connection to one member. Throws RangeError if the endpoint is not https or the deadline is
@@ -76,10 +79,37 @@ function lock(rpc: Rpc, key: Buffer, owner: Buffer, ttlSeconds: number): Promise
       success,
     });
     if (renewed.succeeded) return { kind: 'held', release };
+    // The first transaction read the holder atomically.
+    const holder = taken.responses[0]!.response_range.kvs[0]!;
+    if (await isAbandoned(holder, lease)) {
+      const replaced = await kv.txn({
+        compare: [{ key, target: 'Mod', result: 'Equal', mod_revision: holder.mod_revision }],
+        success,
+      });
+      if (replaced.succeeded) return { kind: 'held', release };
+    }
     await release();
-    // The first transaction read the holder's name atomically.
-    return { kind: 'busy', owner: String(taken.responses[0]?.response_range.kvs[0]?.value) };
+    return { kind: 'busy', owner: String(holder.value) };
   });
+}
+
+/**
+ * Whether a lock's key would outlast any owner. Tools that copy keys between clusters drop or replace their leases, and
+ * a damaged database can lose one.
+ */
+async function isAbandoned(
+  holder: IKeyValue,
+  leases: Pick<LeaseClient, 'leaseTimeToLive'>,
+): Promise<boolean> {
+  if (holder.lease === '0') return true;
+  try {
+    // etcd reports a granted TTL of 0 for a lease that does not exist.
+    const ttlSeconds = Number((await leases.leaseTimeToLive({ ID: holder.lease })).grantedTTL);
+    return ttlSeconds === 0 || ttlSeconds > lockTtlSecondsMax;
+  } catch {
+    // Callers proceed without the lock after some errors, which must not happen while it has a holder.
+    return false;
+  }
 }
 
 /** Throws unless the server supports learners. Servers older than 3.4 would silently add a voter instead. */

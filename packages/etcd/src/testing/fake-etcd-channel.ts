@@ -71,6 +71,10 @@ export class FakeEtcdChannel implements RpcChannel {
       this.leases.set(++this.lastId, request.number(1));
       return reply(this.lastId);
     },
+    LeaseTimeToLive: (request) => {
+      const ttl = BigInt(this.leases.get(request.uint64(1)) ?? 0);
+      return reply(request.uint64(1), ttl, ttl);
+    },
     LeaseRevoke: (request) => this.expire(request.uint64(1)),
     MemberAdd: (request) => {
       this.members.set(++this.lastId, { peerURLs: request.texts(1), isLearner: request.flag(2) });
@@ -111,7 +115,9 @@ export class FakeEtcdChannel implements RpcChannel {
       for (const put of operation.messages(2)) this.put(put.text(1), put.text(2), put.uint64(3));
       const key = operation.message(1).text(1);
       const found = this.keys.get(key);
-      const range = reply(found && encodeMessage(key, found.created, found.modified, 1n, found.value));
+      const range = reply(
+        found && encodeMessage(key, found.created, found.modified, 1n, found.value, found.lease),
+      );
       return encodeMessage(undefined, undefined, encodeMessage(range));
     });
     return Buffer.concat([reply(BigInt(succeeded)), ...responses]);
