@@ -26,3 +26,10 @@ it('a database that is replaced during the inspection does not vote', async () =
   };
   expect(await independentLocalMember(node.host, node.spec)).toBeNull();
 });
+
+it('a missing .snap file proves nothing on an unknown etcd version', async () => {
+  const node = new FakeNode();
+  node.writeData();
+  const host = { ...node.host, installedEtcd: async () => '3.8.0' };
+  expect(await independentLocalMember(host, node.spec)).toBeNull();
+});

@@ -4,10 +4,11 @@
  *
  * etcd always installs such a database in the same way: it saves `INDEX.snap.db`, writes `TERM-INDEX.snap`, and renames
  * the first file to `db`. Defragmentation only replaces `db`, and a periodic raft snapshot only adds a `.snap` file. A
- * database may therefore be a copy only if both have changed, which also shows after the agent was down.
+ * database may therefore be a copy only if both have changed, which also shows after the agent was down. If
+ * the etcd version is not known to write `.snap` files, every new `db` may be a copy.
  */
 import { join } from 'node:path';
-import type { MemberId } from '@etcd-agent/etcd';
+import { featuresOf, isKnownMinor, type MemberId, parseEtcdVersion } from '@etcd-agent/etcd';
 import { FileError } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import * as z from 'zod';
@@ -16,6 +17,7 @@ import { StateFile } from '../../host/state/state-file.js';
 import type { StoredIdentity } from '../../host/state/store.js';
 
 type Disk = Pick<AgentHost, 'files' | 'paths'>;
+type Host = Disk & Pick<AgentHost, 'installedEtcd'>;
 
 const markSchema = z.strictObject({
   memberId: z.string(),
@@ -38,7 +40,7 @@ const peerMsMax = 5_000;
  * this after reading the hashes, so that it covers a database that arrived meanwhile.
  */
 export async function independentMembers(
-  host: Disk & Pick<AgentHost, 'peers'>,
+  host: Host & Pick<AgentHost, 'peers'>,
   spec: MemberSpec,
   identity: StoredIdentity,
 ): Promise<ReadonlySet<MemberId>> {
@@ -58,7 +60,7 @@ export async function independentMembers(
 
 /** Returns the local member's ID, or null if its database may be a copy. */
 export async function independentLocalMember(
-  host: Disk,
+  host: Host,
   spec: MemberSpec | undefined,
 ): Promise<string | null> {
   const origin = spec && (await readDatabaseOrigin(host, spec));
@@ -66,17 +68,21 @@ export async function independentLocalMember(
 }
 
 /** Returns undefined if the database is missing, unreadable or being replaced. */
-export async function readDatabaseOrigin(host: Disk, spec: MemberSpec): Promise<DatabaseOrigin | undefined> {
+export async function readDatabaseOrigin(host: Host, spec: MemberSpec): Promise<DatabaseOrigin | undefined> {
   const listing = await listSnapDirectory(host, join(spec.etcd.dataDir, 'member', 'snap'));
   if (listing === undefined) return undefined;
   const { file, names } = listing;
   const { memberId } = spec;
-  const newest = names.filter(mayBeFromLeader).sort().at(-1);
-  if (newest === undefined) return { mark: { memberId, file, raftSnapshot: null }, isIndependent: true };
-  const isPending = names.includes(`${newest.split('-')[1]}.db`);
+  const version = parseEtcdVersion((await host.installedEtcd()) ?? spec.etcd.version);
+  const writesSnapFiles =
+    version !== undefined && isKnownMinor(version) && featuresOf(version).writesSnapFiles;
+  const newest = writesSnapFiles ? names.filter(mayBeFromLeader).sort().at(-1) : undefined;
+  if (writesSnapFiles && newest === undefined)
+    return { mark: { memberId, file, raftSnapshot: null }, isIndependent: true };
+  const isInstalled = newest !== undefined && !names.includes(`${newest.split('-')[1]}.db`);
   const known = await independenceFile(host).read();
   return {
-    mark: { memberId, file, raftSnapshot: isPending ? null : newest },
+    mark: { memberId, file, raftSnapshot: isInstalled ? newest : null },
     isIndependent: known?.memberId === memberId && (known.file === file || known.raftSnapshot === newest),
   };
 }

@@ -1,18 +1,16 @@
 /** Encodes the raft messages of a replay. They belong to etcd's peer protocol, which is internal. */
 import type { MemberId } from '../ids.js';
 import { encodeMessage } from '../protobuf.js';
-import { type EtcdVersion, minorOf } from '../versions/versions.js';
-
-/** The minor versions on which replay is tested. */
-const replayMinors = ['3.4', '3.5', '3.6', '3.7'];
+import { describeKnownMinors, type EtcdVersion, featuresOf, isKnownMinor } from '../versions/versions.js';
 
 /** The name of the temporary member. No node can have it, so it identifies a replayed snapshot. */
 export const replayMemberName = '_replay';
 
 /** Returns the reason why this version cannot replay the log, if there is one. */
 export function replayBlocker(version: EtcdVersion): string | undefined {
-  if (replayMinors.includes(minorOf(version))) return undefined;
-  return `point-in-time recovery supports etcd ${replayMinors[0]} to ${replayMinors.at(-1)}, not ${version.text}`;
+  if (isKnownMinor(version) && featuresOf(version).replaysLog) return undefined;
+  const supported = describeKnownMinors(({ replaysLog }) => replaysLog);
+  return `point-in-time recovery supports etcd ${supported}, not ${version.text}`;
 }
 
 export interface AppendedEntry {

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { replayBlocker } from '../history/raft-append.js';
 import { checkVersionSupport, compareVersions, featuresOf, minorOf, parseEtcdVersion } from './versions.js';
 
 const version = (text: string) => parseEtcdVersion(text)!;
@@ -94,9 +95,17 @@ describe('etcd versions', () => {
     },
   );
 
-  it('an unknown newer minor version gets the features of the newest known one', () => {
+  it('an unknown newer minor version gets the API of the newest known one, but not its internals', () => {
     expect(minorOf(version('3.9.1'))).toBe('3.9');
-    expect(featuresOf(version('3.9.1'))).toEqual(featuresOf(version('3.7.0')));
+    expect(featuresOf(version('3.9.1'))).toEqual({
+      ...featuresOf(version('3.7.0')),
+      replaysLog: false,
+      writesSnapFiles: false,
+    });
     expect(() => featuresOf(version('3.2.9'))).toThrow(RangeError);
   });
+});
+
+it.each(['3.2.17', '3.3.25', '3.8.0-alpha.0', '4.0.0'])('the log is not replayed on etcd %s', (text) => {
+  expect(replayBlocker(version(text))).toBe(`point-in-time recovery supports etcd 3.4 to 3.7, not ${text}`);
 });

@@ -1,8 +1,8 @@
 /**
  * Parses and compares etcd versions, and lists the features of each minor version.
  *
- * All version-dependent code (etcd.conf, preflight, the admin adapter) must use the feature table below instead of
- * comparing version numbers. This module does not install or run etcd.
+ * Everything that must be checked again for a new minor version belongs in the feature table below. Other code may
+ * compare a version with the release that introduced a change, but never lists the supported versions.
  */
 
 /** A parsed etcd version. `text` is the original version string, including any suffix ("3.4.23+dfsg"). */
@@ -15,6 +15,8 @@ export interface EtcdVersion {
 
 /** The minor versions listed in the feature table. */
 export type EtcdMinor = '3.3' | '3.4' | '3.5' | '3.6' | '3.7';
+
+type Release = `${number}.${number}.${number}`;
 
 /** The differences between minor versions that matter to etcd-agent. */
 export interface MinorFeatures {
@@ -63,6 +65,19 @@ export interface MinorFeatures {
   readonly keysOnlyReportsLease: boolean;
   /** The tools that provide `snapshot restore`, in order of preference. */
   readonly restorePrograms: readonly ('etcdutl' | 'etcdctl')[];
+  /** Whether the log can be replayed. A replay uses etcd's internal peer protocol, so each minor version needs a test. */
+  readonly replaysLog: boolean;
+  /** Whether a member always writes a `.snap` file when it receives the leader's database. */
+  readonly writesSnapFiles: boolean;
+  /** The oldest release that safely handles all data written by the previous minor version. */
+  readonly minUpgradeTarget: Release | undefined;
+  /** The oldest release that supports a rolling upgrade to the next minor version, according to etcd's guides. */
+  readonly minUpgradeSource: Release | undefined;
+  /**
+   * The first release without known authorization vulnerabilities. Before it, an empty range end selects all later keys,
+   * although only the first is checked. Before 3.5.37, an active alarm also disables permission checks.
+   */
+  readonly authFix: Release;
 }
 
 /** The features of a specific release: those of its minor version, plus changes made in patch releases. */
@@ -106,6 +121,11 @@ const since33: MinorFeatures = {
   hashKV: true,
   keysOnlyReportsLease: true,
   restorePrograms: ['etcdctl'],
+  replaysLog: false,
+  writesSnapFiles: true,
+  minUpgradeTarget: undefined,
+  minUpgradeSource: undefined,
+  authFix: '3.5.37',
 };
 const since34: MinorFeatures = {
   ...since33,
@@ -118,6 +138,7 @@ const since34: MinorFeatures = {
   flagAndVariable: 'exits',
   gatewayPaths: ['/v3', '/v3beta'],
   etcdctlApiDefault: 3,
+  replaysLog: true,
 };
 const since35: MinorFeatures = {
   ...since34,
@@ -127,14 +148,25 @@ const since35: MinorFeatures = {
   memberListLinearizable: true,
   tellsAccess: true,
   restorePrograms: ['etcdutl', 'etcdctl'],
+  minUpgradeSource: '3.5.32',
 };
 const since36: MinorFeatures = {
   ...since35,
   v2Api: 'removed',
   compactHashCheck: true,
   restorePrograms: ['etcdutl'],
+  minUpgradeTarget: '3.6.4',
+  minUpgradeSource: '3.6.11',
+  authFix: '3.6.18',
 };
-const since37: MinorFeatures = { ...since36, experimentalPrefix: false, keysOnlyReportsLease: false };
+const since37: MinorFeatures = {
+  ...since36,
+  experimentalPrefix: false,
+  keysOnlyReportsLease: false,
+  minUpgradeTarget: '3.7.4',
+  minUpgradeSource: undefined,
+  authFix: '3.7.5',
+};
 
 const features: Readonly<Record<EtcdMinor, MinorFeatures>> = {
   '3.3': since33,
@@ -144,8 +176,22 @@ const features: Readonly<Record<EtcdMinor, MinorFeatures>> = {
   '3.7': since37,
 };
 
-/** The newest minor version in the feature table. Later versions are assumed to have the same features. */
-const newestMinor: EtcdMinor = '3.7';
+const knownMinors = Object.keys(features) as EtcdMinor[];
+const newestMinor = knownMinors.at(-1)!;
+
+/** A later minor version is assumed to keep etcd's API and settings, but not its internal protocols and files. */
+const unknownMinor: MinorFeatures = { ...features[newestMinor], replaysLog: false, writesSnapFiles: false };
+
+/** Whether the feature table lists this version's minor version. */
+export function isKnownMinor(version: EtcdVersion): boolean {
+  return isListed(minorOf(version));
+}
+
+/** Describes the known minor versions, or those that have a feature, as in "3.4 to 3.7". */
+export function describeKnownMinors(hasFeature: (row: MinorFeatures) => boolean = () => true): string {
+  const minors = knownMinors.filter((minor) => hasFeature(features[minor]));
+  return `${minors[0]} to ${minors.at(-1)}`;
+}
 
 /**
  * Parses `etcd --version` output ("etcd Version: 3.4.23\nGit SHA: …") or a plain version string ("3.4.23",
@@ -179,34 +225,30 @@ export function isOlderMinor(a: EtcdVersion, b: EtcdVersion): boolean {
   return (a.major - b.major || a.minor - b.minor) < 0;
 }
 
-/**
- * For each minor version, the minimum patch release required for a rolling upgrade to the next minor version. Source:
- * etcd's upgrade guides.
- */
-export const minVersionsForUpgrade: Readonly<Record<string, `${number}.${number}.${number}`>> = {
-  '3.5': '3.5.32',
-  '3.6': '3.6.11',
-};
+/** The `minUpgradeSource` of each minor version. */
+export const minVersionsForUpgrade: Readonly<Record<string, Release | undefined>> = Object.fromEntries(
+  knownMinors.map((minor) => [minor, features[minor].minUpgradeSource]),
+);
 
 /** Returns the minor version, such as "3.4" for 3.4.23. The feature table is keyed by this value. */
 export function minorOf(version: EtcdVersion): string {
   return `${version.major}.${version.minor}`;
 }
 
-export function isAtLeast(version: EtcdVersion, floor: `${number}.${number}.${number}`): boolean {
+export function isAtLeast(version: EtcdVersion, floor: Release): boolean {
   const [major, minor, patch] = floor.split('.').map(Number) as [number, number, number];
   return (version.major - major || version.minor - minor || version.patch - patch) >= 0;
 }
 
 /**
- * Looks up the features of an etcd version. A version newer than any in the table is treated as the newest known one
+ * Looks up the features of an etcd version. A version newer than any in the table gets those of `unknownMinor`
  * ({@link checkVersionSupport} warns about this). Throws RangeError for versions older than 3.3, which callers should
  * already have rejected.
  */
 export function featuresOf(version: EtcdVersion): VersionFeatures {
   if (!isAtLeast(version, '3.3.0')) throw new RangeError(`etcd ${version.text} is older than 3.3`);
   const minor = minorOf(version);
-  const row = isListed(minor) ? features[minor] : features[newestMinor];
+  const row = isListed(minor) ? features[minor] : unknownMinor;
   return {
     ...row,
     addNeeds: addsWithQuorum(version) ? 'quorum' : 'everyVoter',
@@ -253,22 +295,16 @@ export function abortsRequestsOnShutdown(version: EtcdVersion): boolean {
   return !isAtLeast(version, '3.5.18');
 }
 
-/**
- * Before 3.5.37, an active alarm disables permission checks. Before 3.5.37, 3.6.18 and 3.7.5, an empty range end
- * selects all later keys, although only the first is checked. No 3.4 release has either fix.
- */
-const authFloors: typeof minVersionsForUpgrade = {
-  '3.3': '3.5.37',
-  '3.4': '3.5.37',
-  '3.5': '3.5.37',
-  '3.6': '3.6.18',
-  '3.7': '3.7.5',
-};
+/** Whether a crash can make a member of this release lose writes that the other members keep. */
+export function losesWritesInCrash(version: EtcdVersion): boolean {
+  return isAtLeast(version, '3.5.0') && !isAtLeast(version, '3.5.3');
+}
 
 /** Returns the release that fixes this version's known authorization vulnerabilities, or undefined if there are none. */
 export function authFixedIn(version: EtcdVersion): string | undefined {
-  const floor = authFloors[minorOf(version)];
-  return floor === undefined || isAtLeast(version, floor) ? undefined : floor;
+  if (!isKnownMinor(version)) return undefined;
+  const { authFix } = featuresOf(version);
+  return isAtLeast(version, authFix) ? undefined : authFix;
 }
 
 /**
@@ -302,7 +338,7 @@ export function checkVersionSupport(version: EtcdVersion): VersionSupport {
       why: `etcd ${text} is a major version that this etcd-agent release does not support`,
     };
   }
-  if (isAtLeast(version, '3.5.0') && !isAtLeast(version, '3.5.3')) {
+  if (losesWritesInCrash(version)) {
     return {
       kind: 'refuse',
       why: `etcd ${text} can lose consistency between members after a crash (3.5.0 to 3.5.2): install 3.5.3 or newer`,

@@ -16,18 +16,27 @@ function fakeMember() {
   mkdirSync(snap, { recursive: true });
   const create = (name: string) => writeFileSync(join(snap, name), '');
   create('db');
+  const etcd = { version: '3.7.5' };
+  const installedEtcd = async () => etcd.version;
   let polls = 0;
   const clock = { monotonicMs: () => 5_000 * polls++ };
   const paths = { independence: join(dataDir, 'independence'), dispute: join(dataDir, 'dispute') };
   const spec = { memberId: testMemberId(0), cluster: { clusterId: 'c1' }, etcd: { dataDir } };
   const startAgent = async () => {
-    const records = new VoteRecords({ clock, paths, files: linuxFiles, log: { debug() {} } } as never);
+    const records = new VoteRecords({
+      clock,
+      paths,
+      installedEtcd,
+      files: linuxFiles,
+      log: { debug() {} },
+    } as never);
     await records.update(spec as never);
     return records;
   };
   const snapshot = (index: number, term = 2) => create(`${hex(term)}-${hex(index)}.snap`);
   const install = (name: string) => renameSync(join(snap, name), join(snap, 'db'));
   return {
+    etcd,
     spec,
     paths,
     startAgent,
@@ -84,6 +93,24 @@ test('a damaged record costs the vote', async () => {
   writeFileSync(paths.independence, '{');
   expect(await hasVote()).toBe(false);
 });
+
+test.each([true, false])(
+  'on an unknown etcd version, a new database file has no vote until it matches (earlier .snap file: %s)',
+  async (hasSnapFile) => {
+    const { etcd, snapshot, defragment, startAgent, hasVote, spec } = fakeMember();
+    await startAgent();
+    if (hasSnapFile) snapshot(100);
+    await startAgent();
+    etcd.version = '3.8.0-alpha.0';
+    // Without a new .snap file, a received database looks the same.
+    defragment();
+    expect(await hasVote()).toBe(false);
+    const records = await startAgent();
+    records.confirm(records.copy!);
+    await records.update(spec as never);
+    expect(await hasVote()).toBe(true);
+  },
+);
 
 test('a dispute survives an agent restart, and ends when a side leaves or the cluster is restored', async () => {
   const { startAgent, spec } = fakeMember();

@@ -37,7 +37,7 @@ export class VoteRecords {
   private clusterId: string | undefined;
   private readonly disputeFile: StateFile<StoredDispute>;
 
-  constructor(private readonly host: Pick<AgentHost, 'clock' | 'files' | 'paths' | 'log'>) {
+  constructor(private readonly host: Pick<AgentHost, 'clock' | 'files' | 'paths' | 'log' | 'installedEtcd'>) {
     this.disputeFile = disputeFile(host);
   }
 

@@ -1,5 +1,12 @@
 /** Findings about membership, health, versions and stored data. */
-import { authFixedIn, divergesWithAuth, isAtLeast, parseEtcdVersion, quorum } from '@etcd-agent/etcd';
+import {
+  authFixedIn,
+  divergesWithAuth,
+  isKnownMinor,
+  losesWritesInCrash,
+  parseEtcdVersion,
+  quorum,
+} from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
 import { isDnsName } from '../../../../store/topology/addresses.js';
 import type { InspectionFacts } from './facts.js';
@@ -123,9 +130,8 @@ function* version(
   const parsed = parseEtcdVersion(endpoint?.version ?? '');
   if (parsed === undefined) return;
   const runs = `etcd ${parsed.text}`;
-  if (!isAtLeast(parsed, '3.3.0') || isAtLeast(parsed, '3.8.0'))
-    yield inspectionFinding('versionUnsupported', label, `runs ${runs}`);
-  if (isAtLeast(parsed, '3.5.0') && !isAtLeast(parsed, '3.5.3'))
+  if (!isKnownMinor(parsed)) yield inspectionFinding('versionUnsupported', label, `runs ${runs}`);
+  if (losesWritesInCrash(parsed))
     yield inspectionFinding('versionUnsafe', label, `${runs} can lose writes in a crash`);
   if (authentication !== 'enabled') return;
   if (divergesWithAuth(parsed))

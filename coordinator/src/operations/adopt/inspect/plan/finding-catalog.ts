@@ -1,4 +1,5 @@
 /** The findings of `adopt inspect`. IDs are part of the JSON output, so never rename one. */
+import { describeKnownMinors } from '@etcd-agent/etcd';
 
 export const findingSeverities = ['critical', 'warning', 'info'] as const;
 
@@ -57,7 +58,7 @@ const catalog = {
     'Members can silently diverge and lose acknowledged writes.',
     'Upgrade to the latest patch release of this minor version.',
   ],
-  versionUnsupported: ['warning', 'etcd-agent supports only etcd 3.3 to 3.7.'],
+  versionUnsupported: ['warning', `etcd-agent supports only etcd ${describeKnownMinors()}.`],
   versionAuthBypass: [
     'warning',
     'Known vulnerabilities let clients bypass some permission checks.',

@@ -7,6 +7,7 @@ import {
   checkVersionSupport,
   compareVersions,
   divergesWithAuth,
+  featuresOf,
   isAtLeast,
   isOlderMinor,
   minorOf,
@@ -37,9 +38,6 @@ interface Blocker {
   /** Advice on how to fix the problem. Defaults to a link to the documentation. */
   readonly next?: string;
 }
-
-/** For each minor version, the oldest release that safely handles all data written by the previous minor version. */
-const firstSafe: typeof minVersionsForUpgrade = { '3.6': '3.6.4', '3.7': '3.7.4' };
 
 /**
  * Required free disk space as a multiple of the database size: one copy for a snapshot and one for the rewritten
@@ -145,7 +143,8 @@ function floorGate(
     return {
       why: `etcd ${from.text} is too old: upgrade to ${fromFloor} or a later ${minorOf(from)} release first`,
     };
-  const floor = (isOlderMinor(to, from) ? minVersionsForUpgrade : firstSafe)[minorOf(to)];
+  const { minUpgradeSource, minUpgradeTarget } = featuresOf(to);
+  const floor = isOlderMinor(to, from) ? minUpgradeSource : minUpgradeTarget;
   const isNewerPatch = !isDowngrade && !isOlderMinor(from, to);
   if (isNewerPatch || floor === undefined || isAtLeast(to, floor)) return undefined;
   return {
