@@ -24,6 +24,7 @@ export { connectMemberClient, type EtcdReader, healthKey } from './client/member
 export type { RangePage } from './client/read-range.js';
 export type { EtcdConnection } from './client/rpc.js';
 export { compareKeyspaces, type KeyspaceSource } from './client/scan/compare-keyspaces.js';
+export { compareMembers, type MemberHash } from './client/scan/compare-members.js';
 export {
   keyPrefixOf,
   type LargestPrefixes,

@@ -3,13 +3,9 @@ import { type HashComparisonInput, hashComparisonPair } from './hash-comparison-
 import { journal, observed, peer, testMemberId, unreachablePeer } from './testdata/observed-states.js';
 
 const hourMs = 3_600_000;
-const statuses = (version: string, dbSizeBytes = 20_480) =>
-  [0, 1, 2].map((at) => ({
-    memberId: testMemberId(at),
-    version: at === 2 ? '3.5.30' : version,
-    dbSizeBytes,
-  }));
-const due = (change: Partial<HashComparisonInput>, sinceMs: number, memberStatuses = statuses('3.5.30')) =>
+const statuses = (dbSizeBytes = 20_480) =>
+  [0, 1, 2].map((at) => ({ memberId: testMemberId(at), dbSizeBytes }));
+const due = (change: Partial<HashComparisonInput>, sinceMs: number, memberStatuses = statuses()) =>
   hashComparisonPair(observed(change), memberStatuses, sinceMs);
 
 describe("without a CORRUPT alarm, the local member's key hashes", () => {
@@ -36,15 +32,15 @@ describe("without a CORRUPT alarm, the local member's key hashes", () => {
   });
 
   it('are compared only after a local start and every six hours if the database is large', () => {
-    const large = statuses('3.5.30', 2 * 1024 ** 3);
+    const large = statuses(2 * 1024 ** 3);
     const service = { ...observed().service, upMs: 24 * hourMs };
     expect(due({ service }, hourMs, large)).toBeUndefined();
     expect(due({ service }, 6 * hourMs, large)).toHaveLength(2);
     expect(due({ service: { ...service, upMs: 60_000 } }, hourMs, large)).toHaveLength(2);
   });
 
-  it('are not compared if etcd versions differ, a repair is in progress or no peer is reachable', () => {
-    expect(due({}, hourMs, statuses('3.5.15'))).toBeUndefined();
+  it('are not compared if a status is missing, a repair is in progress or no peer is reachable', () => {
+    expect(due({}, hourMs, statuses().slice(1))).toBeUndefined();
     expect(due({ journal: journal() }, hourMs)).toBeUndefined();
     expect(due({ peers: [unreachablePeer(0), unreachablePeer(1)] }, hourMs)).toBeUndefined();
   });

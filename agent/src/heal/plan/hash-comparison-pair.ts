@@ -22,12 +22,11 @@ export type HashComparisonInput = Pick<
 
 /**
  * If a hash comparison is due, returns the two members to compare: the local member and the most recently started peer.
- * A comparison is due at intervals and after a member starts. `sinceMs` is the time since the last comparison. Both
- * members must run the same etcd version, because hashes can differ even between patch releases.
+ * A comparison is due at intervals and after a member starts. `sinceMs` is the time since the last comparison.
  */
 export function hashComparisonPair(
   { access, cluster, own, service, peers, localNode, journal }: HashComparisonInput,
-  statuses: readonly Pick<MemberStatus, 'memberId' | 'version' | 'dbSizeBytes'>[],
+  statuses: readonly Pick<MemberStatus, 'memberId' | 'dbSizeBytes'>[],
   sinceMs: number,
 ): readonly [MemberId, MemberId] | undefined {
   if (cluster.kind === 'unknown' || journal !== undefined || service.kind !== 'active') return undefined;
@@ -51,6 +50,5 @@ export function hashComparisonPair(
   const startedAgoMs = isLarge ? service.upMs : runsMs;
   if (runsMs < settledMs * position || (startedAgoMs >= sinceMs && sinceMs < intervalMs)) return undefined;
   const both = statuses.filter(({ memberId }) => memberId === own.memberId || memberId === newest.id);
-  const isAlike = both.length === 2 && both[0]!.version === both[1]!.version;
-  return isAlike ? [own.memberId, newest.id] : undefined;
+  return both.length === 2 ? [own.memberId, newest.id] : undefined;
 }

@@ -1,5 +1,4 @@
 /** Decides when all voters are compared instead of two: to restore the vote of a copy, and to recheck a dispute. */
-import type { MemberStatus } from '@etcd-agent/etcd';
 import type { HashComparisonInput } from '../../plan/hash-comparison-pair.js';
 
 /** Members that have served reads for this long have reached every revision that a new copy contains. */
@@ -18,7 +17,6 @@ export class FullComparisonSchedule {
    */
   isDue(
     { cluster, peers, own, journal, localNode, access }: HashComparisonInput,
-    statuses: readonly Pick<MemberStatus, 'version'>[],
     { copy, isDisputed }: { readonly copy: string | undefined; readonly isDisputed: boolean },
     nowMs: number,
   ): boolean {
@@ -31,10 +29,7 @@ export class FullComparisonSchedule {
     if (journal !== undefined || localNode.underOperation !== undefined || access.kind === 'refused')
       return false;
     if (own.kind !== 'answers' || !healthy.includes(own.memberId) || healthy.length < 2) return false;
-    // Hashes can differ even between patch releases.
-    const canMatch =
-      healthy.length === voters.length && new Set(statuses.map(({ version }) => version)).size === 1;
-    if (!isDisputed && (copy === undefined || !canMatch)) return false;
+    if (!isDisputed && (copy === undefined || healthy.length < voters.length)) return false;
     const { endedMs, tookMs } = this.last;
     return key === this.last.key
       ? nowMs - endedMs >= Math.max(recheckMsMin, tookMs * pauseFactor.otherwise)

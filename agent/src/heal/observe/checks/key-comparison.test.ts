@@ -6,14 +6,13 @@ import { VoteRecords } from './vote-records.js';
 const nodes = [0, 1, 2];
 const status = (at: number, dbSizeBytes = 20_480) => ({
   memberId: testMemberId(at),
-  version: '3.5.30',
   dbSizeBytes,
   revision: '7',
 });
-const observation = (dbSizeBytes?: number) => ({
+const observation = (dbSizeBytes: number | undefined, versions: readonly string[]) => ({
   endpoints: nodes.map((at) => ({
     node: `etcd${at}`,
-    status: status(at, dbSizeBytes),
+    status: { ...status(at, dbSizeBytes), version: versions[at] },
     admin: { endpoint: `${at}` },
   })),
 });
@@ -23,6 +22,7 @@ const observation = (dbSizeBytes?: number) => ({
  * "b".
  */
 function fakeComparison(hashes: readonly string[], watchedMs = 100_000, dbSizeBytes?: number) {
+  const versions = nodes.map(() => '3.5.30');
   const hashCalls = [0, 0, 0];
   const connectEtcd = async ({ endpoint }: { endpoint: string }) => ({
     status: async () => status(Number(endpoint)),
@@ -46,7 +46,12 @@ function fakeComparison(hashes: readonly string[], watchedMs = 100_000, dbSizeBy
   // The other members were started a minute ago.
   nowMs = watchedMs;
   const poll = (change = {}) =>
-    keys.observe(observed(change), observation(dbSizeBytes) as never, {} as never, async () => independent);
+    keys.observe(
+      observed(change),
+      observation(dbSizeBytes, versions) as never,
+      {} as never,
+      async () => independent,
+    );
   /** Polls for several minutes, and returns the last result. */
   const watch = async (change = {}) => {
     for (let polls = 0; polls < 3; polls++) {
@@ -56,7 +61,7 @@ function fakeComparison(hashes: readonly string[], watchedMs = 100_000, dbSizeBy
     }
     return poll(change);
   };
-  return { keys, poll, watch, hashCalls, records, independent };
+  return { keys, poll, watch, hashCalls, records, independent, versions };
 }
 const settled = () => new Promise((resolve) => setTimeout(resolve, 20));
 
@@ -169,4 +174,30 @@ test.each([
   poll();
   expect([await first, keys.matchedMs]).toEqual([result, matchedMs]);
   expect(keys.request()).not.toBe(first);
+});
+
+test.each(['3.5.37', '3.6.18'])('a member on etcd %s is compared with members on 3.5.30', async (version) => {
+  const { keys, poll, versions } = fakeComparison(['aab']);
+  versions[2] = version;
+  const result = keys.request();
+  poll();
+  await nextTurn();
+  expect(poll()).toMatchObject({ kind: 'differ', others: [testMemberId(2)] });
+  expect(await result).toBe('different');
+});
+
+test('a copy regains its vote among members of different versions', async () => {
+  const { watch, records, versions } = fakeComparison(['aaa']);
+  versions[2] = '3.6.18';
+  records.copy = { memberId: testMemberId(2), file: '1 1', raftSnapshot: null };
+  await watch();
+  expect(records.copy).toBeUndefined();
+});
+
+test('equal pages neither end a CORRUPT alarm nor outvote the version that has another hash', async () => {
+  const { poll, versions } = fakeComparison(['aaa', 'aba']);
+  versions[1] = '3.5.37';
+  poll(alarmed);
+  await nextTurn();
+  expect(poll(alarmed).kind).toBe('unclear');
 });

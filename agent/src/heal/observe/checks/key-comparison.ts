@@ -8,15 +8,16 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { EtcdAdmin, MemberId } from '@etcd-agent/etcd';
-import { extraTimeoutMsForSize } from '@etcd-agent/etcd';
+import type { EtcdAdmin, MemberHash, MemberId } from '@etcd-agent/etcd';
+import { compareMembers, extraTimeoutMsForSize } from '@etcd-agent/etcd';
+import { trackGarbageBytes } from '@etcd-agent/platform';
 import { hashCheckDbBytesMax } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { type HashComparisonInput, hashComparisonPair } from '../../plan/hash-comparison-pair.js';
 import type { HashFacts } from '../../plan/observed-state.js';
 import { countVotes, groupByHash } from '../../plan/repair/count-votes.js';
 import type { Credentials } from '../cluster/etcd-clients.js';
-import { type ClusterObservation, type MemberHash, readHashes } from '../cluster/observe-cluster.js';
+import type { ClusterObservation } from '../cluster/observe-cluster.js';
 import { FullComparisonSchedule } from './full-comparison-schedule.js';
 import type { VoteRecords } from './vote-records.js';
 
@@ -98,7 +99,7 @@ export class KeyComparison {
     const known = dispute ?? this.facts;
     const statuses = observation.endpoints.flatMap(({ status }) => status ?? []);
     const reasons = { copy: this.records.copy?.file, isDisputed: dispute !== undefined };
-    const isFullDue = this.fullSchedule.isDue(observed, statuses, reasons, this.nowMs);
+    const isFullDue = this.fullSchedule.isDue(observed, reasons, this.nowMs);
     if (this.running || this.nowMs < this.notBeforeMs) return known;
     const healthy = voters.filter((id) => cluster.healthy.includes(id));
     const read: Round['read'] = async (ids) => {
@@ -127,7 +128,7 @@ export class KeyComparison {
     const startedMs = this.nowMs;
     const groups = await round.read(pair);
     if (groups instanceof Error) return undefined;
-    // If the other voters cannot be compared, for example during an upgrade, the pair's difference still counts.
+    // If the other voters cannot be compared, the pair's difference still counts.
     if (groups.length > 1) return this.compareAll(round, undefined, groups);
     this.matchedMs = startedMs;
     return nothingKnown;
@@ -202,7 +203,7 @@ export class KeyComparison {
       const queried = observation.endpoints.filter(
         ({ status }) => status !== undefined && ids.includes(status.memberId),
       );
-      const endpoints = await Promise.all(
+      const members = await Promise.all(
         queried.map(async (each) => {
           const { endpoint } = each.admin!;
           const admin = await this.host.connectEtcd({
@@ -211,7 +212,7 @@ export class KeyComparison {
             deadlineMs: hashMsMin + extraTimeoutMsForSize(each.status!.dbSizeBytes),
           });
           opened.push(admin);
-          return { ...each, admin };
+          return { admin, status: each.status! };
         }),
       );
       const isLarge = observation.endpoints.some(
@@ -220,7 +221,11 @@ export class KeyComparison {
       // A CORRUPT alarm blocks writes anyway, can block reads, and may concern old revisions, which only HashKV covers.
       const method = isLarge && !isAlarmed ? 'pages' : 'hashKV';
       const startedMs = this.nowMs;
-      const hashes = await readHashes(endpoints, method);
+      const hashes = await compareMembers(members, {
+        method,
+        needsHistory: isAlarmed,
+        onRead: trackGarbageBytes,
+      });
       const details = {
         nodes: queried.map(({ node }) => node),
         method,

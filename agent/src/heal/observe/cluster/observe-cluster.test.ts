@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { FakeCluster } from '../../testing/fake-cluster.js';
 import { BackgroundProbe } from './background-probe.js';
-import { type ObservationOptions, observeCluster, readAlarms, readHashes } from './observe-cluster.js';
+import { type ObservationOptions, observeCluster, readAlarms } from './observe-cluster.js';
 
 test('a slow etcd is not treated as unresponsive after it starts', async () => {
   const delayed = async <T>(response: T) => {
@@ -37,24 +37,6 @@ test('a slow etcd is not treated as unresponsive after it starts', async () => {
   expect((await observation(true)).why).toBe('etcd has only just started');
   await woken;
   expect((await observation(true)).status).toEqual({ memberId: 'a1' });
-});
-
-test('hashes are read at the lowest revision, and only if every member has the same compaction', async () => {
-  const etcd = new FakeCluster();
-  etcd.statuses[1] = { revision: '8' };
-  const read = (compactions: string) =>
-    readHashes(
-      etcd.observation().endpoints.map((each, at) => {
-        const hashKV = async (requested: string) => {
-          const revision = requested === '0' ? etcd.status(at).revision : requested;
-          return { hash: Number(revision), revision, compactRevision: compactions[at]! };
-        };
-        return { ...each, admin: { ...etcd.admin(at), hashKV } };
-      }),
-      'hashKV',
-    );
-  expect(await read('555')).toEqual(etcd.members.map(({ id }) => ({ id, hash: '8' })));
-  expect(await read('554')).toBeInstanceOf(Error);
 });
 
 test('one failing member does not hide an alarm', async () => {

@@ -2,17 +2,7 @@
  * Queries every etcd endpoint and every peer agent, and returns the raw results, including the reason for each failure.
  * Queries run concurrently unless the `light` option is set.
  */
-import {
-  type Alarm,
-  compareKeyspaces,
-  type EtcdAdmin,
-  EtcdError,
-  hashAtRevision,
-  type Member,
-  type MemberId,
-  type MemberStatus,
-} from '@etcd-agent/etcd';
-import { trackGarbageBytes } from '@etcd-agent/platform';
+import { type Alarm, type EtcdAdmin, EtcdError, type Member, type MemberStatus } from '@etcd-agent/etcd';
 import type { MemberSpec, PeerView } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import type { StoredIdentity } from '../../../host/state/store.js';
@@ -272,50 +262,4 @@ export async function readAlarms(endpoints: readonly EndpointObservation[]): Pro
     }
   }
   return [];
-}
-
-export interface MemberHash {
-  readonly id: MemberId;
-  /** Comparable only with the other hashes of the same call. */
-  readonly hash: string;
-}
-
-/**
- * Fetches the keyspace hashes of all members at a single revision. Returns an Error if comparable hashes cannot be
- * obtained.
- */
-export async function readHashes(
-  endpoints: readonly EndpointObservation[],
-  method: 'hashKV' | 'pages',
-): Promise<readonly MemberHash[] | Error> {
-  const observation = endpoints.filter(
-    (each): each is EndpointObservation & { admin: EtcdAdmin; status: MemberStatus } =>
-      each.admin !== undefined && each.status !== undefined,
-  );
-  const minors = new Set(observation.map(({ status }) => status.version.split('.').slice(0, 2).join('.')));
-  if (minors.size > 1)
-    return new Error(`cannot compare hashes across etcd versions ${[...minors].join(', ')}`);
-  const [revision] = observation
-    .map(({ status }) => BigInt(status.revision))
-    .sort((a, b) => (a < b ? -1 : 1));
-  if (revision === undefined) return new Error('no voter is responding');
-  try {
-    if (method === 'pages') {
-      const members = observation.map(({ admin }) => admin);
-      const groups = await compareKeyspaces(members, { onRead: trackGarbageBytes });
-      return observation.map(({ status }, at) => ({ id: status.memberId, hash: String(groups[at]) }));
-    }
-    const read = await Promise.all(
-      observation.map(async ({ admin, status }) => ({
-        id: status.memberId,
-        ...(await hashAtRevision(admin, String(revision))),
-      })),
-    );
-    if (new Set(read.map(({ compactRevision }) => compactRevision)).size > 1)
-      return new Error('a compaction has not reached every voter yet, so their data cannot be compared');
-    return read.map(({ id, hash }) => ({ id, hash: String(hash) }));
-  } catch (error) {
-    if (error instanceof EtcdError) return error;
-    throw error;
-  }
 }
