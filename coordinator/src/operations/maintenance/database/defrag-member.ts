@@ -4,8 +4,8 @@ import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { dbLoadMsPerByte, formatBytes, ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { Progress } from '../../../base/progress.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { etcdFailure } from '../../../cluster/members/etcd-failure.js';
@@ -25,6 +25,8 @@ const settleMsMax = 15_000;
 const retryMs = 100;
 /** Allows for the stop, the start and the agent's own wait for the member to catch up. */
 const restartMsMax = 180_000;
+/** The agent checks the database before it is rewritten, which takes up to 70 s. */
+const checkMsMax = 90_000;
 
 export interface DefragTarget {
   readonly member: MemberState;
@@ -47,7 +49,7 @@ export async function predictDefragMethod(target: DefragTarget): Promise<DefragM
 }
 
 export function defragMember(
-  progress: Progress,
+  { progress, terminal }: CommandContext,
   credentials: AdminCredentials,
   target: DefragTarget,
 ): Promise<MemberDefragResult> {
@@ -55,15 +57,15 @@ export function defragMember(
   const { node, fileBytes: beforeBytes = 0 } = member;
   return progress.phase(`Defragment ${node}`, async ({ note }) => {
     const startedMs = performance.now();
-    note(formatBytes(beforeBytes));
+    const size = formatBytes(beforeBytes);
+    note(linkOf(target) === undefined ? size : `checking and defragmenting ${size}`);
     const offline = await tryOffline(target, false);
     const warnings = defragWarnings(member, offline.method);
+    for (const warning of warnings) terminal.show(`warning: ${warning}`);
     const afterBytes =
       offline.afterBytes ??
       (await defragOnline(target, credentials, (forMs) =>
-        note(
-          [`the member will be unresponsive for up to ${Math.ceil(forMs / 1_000)} s`, ...warnings].join('; '),
-        ),
+        note(`the member will be unresponsive for up to ${Math.ceil(forMs / 1_000)} s`),
       ));
     const ms = Math.round(performance.now() - startedMs);
     return { node, beforeBytes, afterBytes, ms, method: offline.method.kind, warnings };
@@ -82,7 +84,8 @@ async function tryOffline(
   const agents = links.map(({ nodeAddress }) => nodeAddress.name);
   const blocker = memberStopBlocker(state, member, agents);
   if (blocker !== undefined || link === undefined) return online(blocker);
-  const timeoutMs = defragMsMax(member) + restartMsMax + (member.fileBytes ?? 0) * dbLoadMsPerByte;
+  const timeoutMs =
+    checkMsMax + defragMsMax(member) + restartMsMax + (member.fileBytes ?? 0) * dbLoadMsPerByte;
   const response = await observeUntil(
     () => ignoreUnknownMethod(link.call('defrag.offline', { by: operatorName(), dryRun }, timeoutMs)),
     (each) => each?.kind !== 'declined' || !each.isTransient,
@@ -98,7 +101,10 @@ async function tryOffline(
   };
 }
 
-/** etcd is unresponsive meanwhile, so the member's agent is first told not to restart it. Returns the new file size. */
+/**
+ * etcd is unresponsive meanwhile, so the member's agent is first told not to restart it. The agent refuses if the
+ * database is damaged. Returns the new file size.
+ */
 async function defragOnline(
   target: DefragTarget,
   credentials: AdminCredentials,
@@ -109,9 +115,11 @@ async function defragOnline(
   const link = linkOf(target);
   const forMs = defragMsMax(member);
   const announce = async (ms: number) =>
-    link?.call('defrag.announce', { forMs: ms, by: operatorName() }).catch((error: unknown) => {
-      throw toNodeFailure(link.nodeAddress, error);
-    });
+    link
+      ?.call('defrag.announce', { forMs: ms, by: operatorName() }, ms > 0 ? checkMsMax : undefined)
+      .catch((error: unknown) => {
+        throw toNodeFailure(link.nodeAddress, error);
+      });
   const announced = await announce(forMs);
   const spaceBlocker = announced && freeSpaceBlocker(member, announced.freeBytes);
   let over = true;

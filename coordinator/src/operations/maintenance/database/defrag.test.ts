@@ -1,4 +1,5 @@
 import { EtcdError } from '@etcd-agent/etcd';
+import { Fault } from '@etcd-agent/protocol';
 import { beforeEach, expect, it } from 'vitest';
 import { type RunningCluster, runningCluster } from '../../../testing/running-cluster.js';
 import { brokenConnection, type RunningNode } from '../../../testing/running-node.js';
@@ -138,4 +139,22 @@ it('a large member is not stopped if a restart during NOSPACE could make the mem
   cluster.etcd = { isAuthEnabled: async () => true };
   await defrag();
   expect(cluster.history).toEqual(['defragment n1']);
+});
+
+it.each([
+  ['defrag.announce', 1e6],
+  ['defrag.offline', 1e9],
+] as const)('if %s finds damage, no member is defragmented', async (method, fileBytes) => {
+  cluster.setAll({ fileBytes });
+  cluster.node('n1').handlers[method] = () =>
+    Promise.reject<never>(new Fault('refused', 'the database is damaged'));
+  await expect(defrag({ nodes: [] })).rejects.toThrow('n1 refused: the database is damaged');
+  expect(cluster.history).toEqual([]);
+});
+
+it('warns that the database is not checked if its agent is down', async () => {
+  cluster.raise('NOSPACE');
+  cluster.node('n1').isAgentUp = false;
+  const warnings = expect.arrayContaining([expect.stringContaining('not checked for damage')]);
+  expect(await defrag()).toMatchObject({ result: [{ warnings }] });
 });

@@ -86,7 +86,7 @@ export function defragChange(
             force,
           ),
         changeMember: async (member) => {
-          done.push(await defragMember(context.progress, observed.credentials, { member, state, links }));
+          done.push(await defragMember(context, observed.credentials, { member, state, links }));
         },
       });
       return done;

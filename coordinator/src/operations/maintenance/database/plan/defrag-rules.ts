@@ -59,6 +59,11 @@ export function defragWarnings({ node, version = '' }: MemberState, method: Defr
   const pause = `clients of ${node} pause during its defragmentation, and short leases can expire, because it cannot be stopped: ${method.why}`;
   return [
     ...(method.why === undefined ? [] : [pause]),
+    ...(method.hasAgent ? [] : [uncheckedDatabaseWarning(node)]),
     ...onlineDefragRisks(version, method.hasAgent).map((risk) => `${node}: ${risk}`),
   ];
+}
+
+function uncheckedDatabaseWarning(node: string): string {
+  return `the database of ${node} is not checked for damage, because its agent is down or too old; defragmentation can hide damage`;
 }
