@@ -140,9 +140,7 @@ async function evaluateRestart(healer: Healer, request: RestartRequest, version:
     guard(
       'answers',
       own.kind === 'answers' || version !== undefined || repair === true,
-      own.kind === 'answers'
-        ? 'etcd is responding'
-        : 'etcd is not responding; the agent will try to recover it automatically',
+      own.kind === 'answers' ? 'etcd is responding' : 'etcd is not responding',
     ),
     // Refuse to restart if the WAL is missing, because etcd would not come back up.
     guard('data', data.wal.kind === 'present', walDescriptions[data.wal.kind]),
@@ -193,8 +191,8 @@ function acceptsOutage({ cluster }: ObservedState, { stopsService }: RestartRequ
 
 const walDescriptions = {
   present: "the member's data is present",
-  none: "the member's data is missing; the agent will replace the member automatically",
-  unreadable: "the member's data cannot be read; the agent will try to recover the member automatically",
+  none: "the member's data is missing, so the member must be replaced",
+  unreadable: "the member's data cannot be read",
 } as const;
 
 function guard(name: string, ok: boolean, reason: string): GuardResultView {

@@ -341,6 +341,8 @@ export const warningScenarios: readonly AlertScenario[] = [
       cluster.walSyncs(minute * 600, minute * 2);
       cluster.setEtcd('etcd_server_leader_changes_seen_total', Math.floor(minute / 5));
       cluster.set('repairs_total{rule="rejoinDataGone"}', Math.min(Math.floor(minute / 10), 2));
+      cluster.set('repairs_total{rule="replaceMember"}', Math.floor(minute / 10));
+      cluster.set('repairs_total{rule="rejoinReplaced"}', Math.floor(minute / 10));
       cluster.set('repair_blocked{rule="defragment",cause="window",needs_person="false"}', 1);
       cluster.set('rolled_back', Number(minute < 3));
       cluster.set('restart_pending', 1);

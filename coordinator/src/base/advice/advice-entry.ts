@@ -11,6 +11,8 @@ export interface AdviceEntry {
   readonly next: (about: AdviceContext) => readonly (string | AdviceStep)[];
   /** True for a rule that repairs a member. If the repair is blocked, the advice still says why it is needed. */
   readonly isRepair?: true;
+  /** True for a rule that starts or restarts a failed etcd. */
+  readonly isRestart?: true;
 }
 
 /** A command that only shows more information. */
@@ -31,6 +33,8 @@ export interface AdviceContext {
   readonly nodeAddresses?: readonly Readonly<Record<'name' | 'address' | 'peerAddress', string>>[];
   /** The restore or recovery that the cluster record lists as unfinished. */
   readonly operation?: { readonly resume: string; readonly canUndo: boolean } | undefined;
+  /** All nodes that have writes that the cluster lacks. Defaults to `node`. */
+  readonly nodesWithLostWrites?: readonly Pick<AdviceContext, 'node' | 'dataDir'>[];
   /** Details from the agent about why it has postponed self-healing. */
   readonly evidence?: DecisionEvidence | undefined;
 }

@@ -21,6 +21,7 @@ import type { AdviceContext, AdviceEntry, AdviceStep, DiagnosticCommand } from '
 import { adviceByWaitCause } from './healing/cause-advice.js';
 import { adviceByHealingRule } from './healing/rule-advice.js';
 import { type ClusterSituation, situationAdvice } from './situations.js';
+import { coordinator } from './suggested-commands.js';
 
 export interface Advice {
   readonly situation: AdviceSituation;
@@ -60,10 +61,20 @@ export function adviceForBlockedHealing(
     : undefined;
   if (!waitCauses.includes(cause as WaitCause)) return byRule;
   const byCause = adviceForSituation(cause as WaitCause, about);
-  // For a repair, report both why it is needed and why it is blocked.
-  return byRule !== undefined && table[byRule.situation].isRepair
-    ? { ...byCause, cause: `${byRule.cause}; ${byCause.cause}` }
-    : byCause;
+  if (byRule === undefined) return byCause;
+  const entry = table[byRule.situation];
+  const requests = automationLimits.includes(byCause.situation) ? requestSteps(entry, about) : [];
+  if (!entry.isRepair && requests.length === 0) return byCause;
+  // Report both why the action is needed and why it is blocked.
+  return { ...byCause, cause: `${byRule.cause}; ${byCause.cause}`, steps: [...requests, ...byCause.steps] };
+}
+
+/** These causes stop only automatic actions, so an operator can request the same action. */
+const automationLimits: readonly AdviceSituation[] = ['mode', 'notFlapping'];
+
+function requestSteps({ isRepair, isRestart }: AdviceEntry, { node }: AdviceContext): AdviceStep[] {
+  if (isRepair) return [{ text: `${coordinator()} member replace ${node}` }];
+  return isRestart ? [{ text: `${coordinator()} restart ${node}` }] : [];
 }
 
 /** Returns the text of each step. `omitted` lists the reports that must not be suggested, such as the running one. */

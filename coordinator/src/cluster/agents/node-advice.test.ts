@@ -27,3 +27,24 @@ test.each([
   const [advice] = adviceForNodes([healStatusOf('n0', { waiting })], nodes);
   expect(adviceStepTexts(advice!).at(-1)).toMatch(new RegExp(`^on n0, .* -M do -s ${bytes} ${address} `));
 });
+
+test.each([
+  ['unhang', 'mode', 'coordinator restart n2'],
+  ['startEtcd', 'mode', 'coordinator restart n2'],
+  ['rejoinDataGone', 'mode', 'coordinator member replace n2'],
+  ['rejoinDataGone', 'notFlapping', 'coordinator member replace n2'],
+  ['rejoinDataGone', 'notPaused', 'to resume healing now: coordinator heal resume'],
+])('if %s is blocked by %s, the first step is "%s"', (rule, cause, step) => {
+  const policy = { ...healStatusOf('n0').policy!, mode: cause === 'mode' ? 'watch' : 'heal' } as const;
+  const failed = healStatusOf('n2', { policy, waiting: [{ rule, cause, reason: '' }] });
+  const [advice] = adviceForNodes([healStatusOf('n0', { policy }), failed], nodeAddresses(3));
+  expect(adviceStepTexts(advice!)[0]).toBe(step);
+});
+
+test('the advice for lost writes covers every member that has them', () => {
+  const waiting = [{ rule: 'writesLost', reason: '' }];
+  const statuses = [healStatusOf('n0', { waiting }), healStatusOf('n1', { waiting }), healStatusOf('n2')];
+  const steps = adviceStepTexts(adviceForNodes(statuses, nodeAddresses(3))[0]!).join('\n');
+  expect(steps).toMatch(/--data-dir n0-data --data-dir n1-data$/m);
+  expect(steps).toMatch(/member replace n0 && coordinator member replace n1$/m);
+});

@@ -30,20 +30,25 @@ export function adviceForNode(
   const isSpecLost = seen.some(({ what }) => what === 'specLost');
   const stalls = waiting.filter(({ rule }) => rule === 'diskStalled');
   const otherWaits = waiting.filter(({ rule }) => rule !== 'diskStalled');
+  const isOnlyWatching = policy?.mode === 'watch' && !hasWithheldAction(status);
   const found = [
     ...(pause === null ? [] : [adviceForSituation('notPaused', about)]),
-    ...(policy?.mode === 'watch' ? [adviceForSituation('mode', about)] : []),
     ...(view.generation === 0
       ? [adviceForSituation(isSpecLost ? 'specLost' : 'notBootstrapped', about)]
       : []),
     ...[...stalls, ...otherWaits].flatMap((wait) => adviceForBlockedHealing(wait, about) ?? []),
     ...(isRaftBlocked(status) ? [adviceForSituation('raftBlocked', about)] : []),
+    ...(isOnlyWatching ? [adviceForSituation('mode', about)] : []),
   ].flatMap((advice) => {
     if (tlsRemedy !== undefined && tlsSymptoms.includes(advice.situation))
       return { ...adviceForSituation('tlsFailure', about), steps: tlsRemedy.map((text) => ({ text })) };
     return advice.situation === 'quorumLost' ? quorumLossAdvice(about) : advice;
   });
   return found.filter(({ cause }, at) => found.findIndex((each) => each.cause === cause) === at);
+}
+
+function hasWithheldAction({ waiting }: HealStatus): boolean {
+  return waiting.some(({ cause }) => cause === 'mode');
 }
 
 /** If any member serves reads, the agent's report is outdated or its node is isolated, and a recovery would be the wrong step. */
@@ -87,9 +92,17 @@ export function adviceForNodes(
   { tlsRemedyOf, operation, servingNodes }: ClusterAdviceContext = {},
 ): readonly GroupedAdvice[] {
   const shared = new Map<string, GroupedAdvice>();
-  for (const status of statuses) {
-    const { dataDir } = nodeAddresses.find(({ name }) => name === status.node) ?? {};
-    const about = { node: status.node, dataDir, nodeAddresses, operation, servingNodes };
+  const locate = ({ node }: HealStatus) => ({
+    node,
+    dataDir: nodeAddresses.find(({ name }) => name === node)?.dataDir,
+  });
+  const nodesWithLostWrites = statuses
+    .filter(({ waiting }) => waiting.some(({ rule }) => rule === 'writesLost'))
+    .map(locate);
+  // In watch mode, the command that fixes a member precedes the other nodes' advice to enable healing.
+  const ordered = statuses.toSorted((a, b) => Number(hasWithheldAction(b)) - Number(hasWithheldAction(a)));
+  for (const status of ordered) {
+    const about = { ...locate(status), nodeAddresses, operation, servingNodes, nodesWithLostWrites };
     for (const advice of adviceForNode(about, status, tlsRemedyOf?.(status.node))) {
       const nodes = [...(shared.get(advice.cause)?.nodes ?? []), status.node];
       shared.set(advice.cause, { ...advice, ...shared.get(advice.cause), nodes });

@@ -163,14 +163,11 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
   replaceMember: { cause: 'an operator requested replacement of this member', next: watchEvents },
   writesLost: {
     cause:
-      "the cluster has lost writes that this member committed, probably because another member's disk was rolled back",
-    next: (context) => [
-      ...salvageCopiesSteps([{ node: context.node, path: quotedDataDir(context) }]),
-      `to continue without those writes: ${coordinator()} member replace ${context.node}`,
-      `to return to them, and discard the cluster's writes since: ${coordinator()} restore ${salvagedFile}`,
-    ],
+      'the cluster has lost writes that this member committed, probably because another member was started with --force-new-cluster or its disk was rolled back',
+    next: chooseHistory,
   },
   startEtcd: {
+    isRestart: true,
     cause: 'etcd is not running, and a precondition for starting it is not met',
     next: watchEvents,
   },
@@ -179,6 +176,7 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
     next: () => [`to move leadership anyway: ${coordinator()} member move-leader`],
   },
   unhang: {
+    isRestart: true,
     cause: 'etcd is running but not responding',
     next: (context) => [checkEtcdLog(context), ...watchEvents(context)],
   },
@@ -285,6 +283,16 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
     ],
   },
 };
+
+function chooseHistory(context: AdviceContext): string[] {
+  const { nodesWithLostWrites: nodes = [context] } = context;
+  const replacements = nodes.map(({ node }) => `${coordinator()} member replace ${node}`);
+  return [
+    ...salvageCopiesSteps(nodes.map((each) => ({ node: each.node, path: quotedDataDir(each) }))),
+    `to keep those writes, and discard the cluster's later writes: ${coordinator()} restore ${salvagedFile}`,
+    `to continue without those writes: ${replacements.join(' && ')}`,
+  ];
+}
 
 export function damageOverrideAdvice(node: string, command: string): string {
   return `to start etcd anyway, possibly with wrong or missing keys, copy the data directory, then on ${node}: ${command}`;

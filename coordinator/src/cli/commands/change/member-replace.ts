@@ -10,7 +10,10 @@ import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
 import { followRepair, type RepairResult } from '../../../operations/change/members/follow-repair.js';
 import type { MemberReplaceResponse } from '../../../operations/change/members/request-replacement.js';
-import { replaceMemberChange } from '../../../operations/change/members/request-replacement.js';
+import {
+  discardedWrites,
+  replaceMemberChange,
+} from '../../../operations/change/members/request-replacement.js';
 import { formatNumberedSteps, runChange } from '../../../operations/runner/run-change.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { safetyCheckTable } from '../../output/healing.js';
@@ -21,7 +24,7 @@ export async function memberReplaceHandler(
 ): Promise<CommandView> {
   const outcome = await runChange(context, replaceMemberChange(context, node), {
     ...flags,
-    preview: (_, { preview, slow }) => [planText(preview), ...slowNotes(node, slow)].join('\n\n'),
+    preview: (_, { preview, slow }) => [planText(preview), ...warnings(node, preview, slow)].join('\n\n'),
   });
   const { preview, isDesired, status, slow } = outcome.observed;
   if (outcome.kind !== 'done') {
@@ -30,13 +33,13 @@ export async function memberReplaceHandler(
       : [`${node} was removed by an operator; replacing it would add it back to the cluster`];
     const view = plannedView(node, preview, outcome.plan.length > 0, [
       ...removed,
-      ...(outcome.kind === 'declined' ? [] : slowNotes(node, slow)),
+      ...(outcome.kind === 'declined' ? [] : warnings(node, preview, slow)),
       ...outcome.notes,
     ]);
     return outcome.kind === 'declined' ? { ...view, exit: 'failed' } : view;
   }
   // `--yes` skips the preview.
-  if (flags.yes) for (const note of slowNotes(node, slow)) context.terminal.show(note);
+  if (flags.yes) for (const note of warnings(node, preview, slow)) context.terminal.show(note);
   const { response, before } = outcome.result;
   if (response !== 'begun' && !response.accepted) {
     const rejoinNote = `${node} is no longer marked as removed; it will rejoin automatically once the safety checks pass`;
@@ -67,17 +70,22 @@ function plannedView(
     notes: [
       ...notes,
       ...(isRefused ? [nextStep(refusalAdvice.memberUnhealthy({ node }).next)] : []),
-      ...(plan.guards.some(({ guard, ok }) => !ok && guard === 'notFlapping')
-        ? adviceStepTexts(adviceForSituation('notFlapping', { node }))
-        : []),
+      // Only an older agent refuses a request because of watch mode or the repair limit.
+      ...(['notPaused', 'mode', 'notFlapping'] as const)
+        .filter((cause) => plan.guards.some(({ guard, ok }) => !ok && guard === cause))
+        .flatMap((cause) => adviceStepTexts(adviceForSituation(cause, { node }))),
     ],
   };
 }
 
-function slowNotes(node: string, slow: SlownessDiagnosis | null): string[] {
-  return slow === null
-    ? []
-    : [`${formatSlowness(node, slow)}; replacing the member on the same host will not help`];
+function warnings(node: string, preview: MemberReplaceResponse, slow: SlownessDiagnosis | null): string[] {
+  const loss = discardedWrites(preview);
+  return [
+    ...(slow === null
+      ? []
+      : [`${formatSlowness(node, slow)}; replacing the member on the same host will not help`]),
+    ...(loss === undefined ? [] : [`warning: ${node}: ${loss}`]),
+  ];
 }
 
 function planText({ guards, steps }: MemberReplaceResponse): string {

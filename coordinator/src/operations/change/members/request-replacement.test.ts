@@ -143,3 +143,11 @@ it('a removed node is readmitted under the state lock, and other removed nodes s
   await cluster.run(change);
   expect(cluster.node('n0').spec?.unwanted).toEqual(['n9']);
 });
+
+it('a confirmation does not cover a loss of writes that is found after the prompt', async () => {
+  const guards: ReturnType<typeof failedGuard>[] = [];
+  const { cluster, change } = await replaceable(guards);
+  const findLoss = () => guards.push({ guard: 'discardsWrites', ok: true, reason: '20 entries' });
+  await expect(cluster.runWithPrompt(change, findLoss)).rejects.toThrow('has changed');
+  expect(cluster.history).toEqual([]);
+});

@@ -73,7 +73,7 @@ export function replaceMemberChange(
         : {
             nodes: [node],
             steps: [...(isDesired ? [] : [allowRejoinStep]), ...preview.steps],
-            confirmation: { question: `Replace the member on ${node}?` },
+            confirmation: { question: confirmationQuestion(node, preview) },
           },
     async execute(_, observed, operation) {
       const before = await observed.status();
@@ -88,6 +88,17 @@ export function replaceMemberChange(
         ? { after: { begun: 'by itself' } }
         : { outcome: response.accepted ? 'ok' : 'refused', after: response },
   };
+}
+
+/** Describes the writes that the member has and the cluster lacks, if there are any. */
+export function discardedWrites({ guards }: MemberReplaceResponse): string | undefined {
+  return guards.find(({ guard, ok }) => ok && guard === 'discardsWrites')?.reason;
+}
+
+/** If a loss is found only after the prompt, the question changes, so the runner refuses to continue. */
+function confirmationQuestion(node: string, preview: MemberReplaceResponse): string {
+  const loss = discardedWrites(preview) === undefined ? '' : ', and continue without those writes';
+  return `Replace the member on ${node}${loss}?`;
 }
 
 async function observeNode(stateDir: string, node: string): Promise<Observed> {

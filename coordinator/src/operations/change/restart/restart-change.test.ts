@@ -144,3 +144,40 @@ it('a host is not rebooted if its agent would not start again', async () => {
   cluster.node('n1').handlers['preflight.config'] = () => ({ problems: ['invalid port'], changed: [] });
   await expect(cluster.run(changeOf({ reboot: true }))).rejects.toThrow('cannot reboot n1');
 });
+
+it.each<[string, Partial<RunningNode>]>([
+  ['healthy', {}],
+  ['down', { isUp: false }],
+  ['on a lost host', { isUp: false, isAgentUp: false }],
+])('a failed member is restarted by name if another member is %s', async (_, other) => {
+  cluster.node('n1').isUp = false;
+  cluster.node('n2').set(other);
+  await cluster.run(changeOf());
+  expect(cluster.history).toEqual(['repair n1']);
+});
+
+it.each([{ nodes: [] }, { reboot: true }])('a failed member blocks the request %j', async (request) => {
+  cluster.node('n1').isUp = false;
+  await expect(cluster.run(changeOf(request))).rejects.toThrow('cannot be restarted now');
+});
+
+it('a member that only lacks a quorum is not restarted', async () => {
+  cluster.setAll({ isUp: false });
+  const change = changeOf();
+  const plan: typeof change.plan = (observed) => {
+    const members = observed.state.members.map((member) => ({ ...member, responds: true }));
+    return change.plan({ ...observed, state: { ...observed.state, members } });
+  };
+  await expect(cluster.run({ ...change, plan })).rejects.toThrow('cannot be restarted now');
+});
+
+it.each([
+  [true, 'member replace n1'],
+  [false, 'status'],
+])('the advice for a wiped member depends on the quorum (%s): %s', async (isUp, command) => {
+  cluster.node('n1').set({ isUp: false, observation: { dataDir: { kind: 'empty' } } });
+  cluster.node('n2').set({ isUp });
+  await expect(cluster.run(changeOf())).rejects.toMatchObject({
+    parts: { next: expect.stringContaining(command) },
+  });
+});

@@ -66,9 +66,12 @@ export function restartChange(
       return checkNameResolution(context.stateDir, connections.links).then(() => []);
     },
     async execute({ nodes, repairs }, { maintenance, connections }, operation) {
-      // Make sure that every agent has the latest configuration before restarting etcd.
+      // Make sure that the agents have the latest configuration. The plan has decided whether one may be unreachable.
       await operation.step('update the agents', () =>
-        publishSpecsToAll(maintenance.cluster, maintenance.record, connections),
+        publishSpecsToAll(maintenance.cluster, maintenance.record, {
+          links: connections.links,
+          failures: [],
+        }),
       );
       await restartMembers(context, {
         maintenance,

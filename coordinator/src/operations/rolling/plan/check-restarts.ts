@@ -41,8 +41,8 @@ export interface AgentRestartFacts {
 interface Restarts {
   readonly nodes: readonly string[];
   /**
-   * The nodes whose configuration is changing. These nodes can be restarted even if they are down, because the change
-   * might fix them.
+   * The nodes that can be restarted even if they are down, because their configuration is changing or because the
+   * operator has named them.
    */
   readonly changed?: readonly string[];
   readonly quotaBytes: number;
@@ -79,11 +79,10 @@ export function checkRestartSafety(
     if (state.members.length < 3)
       requireCapability(levels, 'smallClusterRestarts', 'restarting a cluster with fewer than three members');
   }
+  const wiped = nodes.filter((node) => agents.get(node)?.hasData === false);
   refuse(
-    nodes
-      .filter((node) => agents.get(node)?.hasData === false)
-      .map((node) => `${node}: the member's data is missing or unreadable`),
-    refusalAdvice.onlyWhenHealthy(),
+    wiped.map((node) => `${node}: the member's data is missing or unreadable`),
+    missingDataAdvice(state, wiped),
   );
   // Refuse the restart if the installed minor version differs from the running one, because restarting would upgrade
   // etcd without any safety checks.
@@ -97,6 +96,16 @@ export function checkRestartSafety(
     { next: `${coordinator()} upgrade` },
   );
   return repairs;
+}
+
+/** A replacement copies the data from the other members, so they need a quorum. */
+function missingDataAdvice({ members }: ClusterState, wiped: readonly string[]): Remedy {
+  const others = members.filter(({ node, healthy }) => healthy && !wiped.includes(node));
+  if (others.length <= members.length / 2) return refusalAdvice.onlyWhenHealthy();
+  const commands = wiped.map(
+    (node) => `${coordinator()} member replace ${node}   # unless its volume only needs to be mounted`,
+  );
+  return { next: commands.join('\n') };
 }
 
 /**

@@ -44,9 +44,12 @@ export function planRestart(request: RestartRequest, observed: RestartObservatio
     levels,
     ownAddresses,
   } = observed;
-  if (unreachable[0] !== undefined) throw unreachable[0].failure;
   const named =
     request.nodes.length === 0 ? nodeAddresses.map(({ name }) => name) : [...new Set(request.nodes)];
+  const failed = request.reboot ? [] : request.nodes.filter((node) => hasFailed(observed, node));
+  // A lost host must not prevent the restart of a failed member, which may restore the quorum.
+  const isRepairOnly = request.canary === undefined && named.every((node) => failed.includes(node));
+  if (unreachable[0] !== undefined && !isRepairOnly) throw unreachable[0].failure;
   const removed = [...named, request.canary?.node].find((node) => node !== undefined && !agents.has(node));
   if (removed !== undefined)
     throw new Failure({
@@ -77,11 +80,18 @@ export function planRestart(request: RestartRequest, observed: RestartObservatio
   );
   const repairs = checkRestartSafety(observed, {
     nodes,
-    changed: request.reboot ? [] : changed,
+    changed: request.reboot ? [] : [...changed, ...failed],
     quotaBytes: effectiveQuota(cluster.topology.etcd),
     what: 'the members cannot be restarted now',
   });
   return { nodes, changed, repairs };
+}
+
+/** Without a quorum, a member that responds is only waiting for the others, and its vote is still needed. */
+function hasFailed({ state: { members }, agents }: RestartFacts, node: string): boolean {
+  if (agents.get(node)?.isDown !== true) return false;
+  const responds = members.some((member) => member.node === node && member.responds);
+  return !responds || members.some(({ healthy }) => healthy);
 }
 
 function ownHostAdvice({ others }: { readonly others: readonly string[] }): Remedy {

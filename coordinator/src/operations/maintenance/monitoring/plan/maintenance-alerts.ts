@@ -2,15 +2,17 @@
 import { conditions, timers } from '@etcd-agent/protocol';
 import { type AlertRule, alertOf, joinLines, latestSampleExpr, type MetricSelectors } from './alert.js';
 
+const notRequested = 'rule!~"replaceMember|rejoinReplaced"';
+
 export function healingAlerts({ agent }: MetricSelectors): AlertRule[] {
   return [
     {
       name: 'EtcdRepeatedRepairs',
       severity: 'warning',
       for: '5m',
-      summary: 'the member on {{ $labels.node }} was replaced {{ $value }} times in 24 hours',
+      summary: 'the member on {{ $labels.node }} was replaced automatically {{ $value }} times in 24 hours',
       // `increase` extrapolates, so its result is not a whole number.
-      expr: `round(sum by (etcd_cluster, node) (increase(${agent('repairs_total')}[24h]))) >= 3`,
+      expr: `round(sum by (etcd_cluster, node) (increase(${agent('repairs_total', notRequested)}[24h]))) >= 3`,
     },
     {
       name: 'EtcdHealingPaused',
