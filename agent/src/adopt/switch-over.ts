@@ -127,7 +127,15 @@ export async function switchToManagedEtcd(
   await installConf(host, spec, 'existing');
   await recordDataDir(host, spec, 'begun');
   await store.saveSpec(spec);
-  await startEtcd(host, spec.cluster.bootstrapId, async () => requirePermit(decideDataUse('adoption', {})));
+  await startAdoptedEtcd(host, spec);
+}
+
+export async function startAdoptedEtcd(host: AgentHost, spec: MemberSpec): Promise<void> {
+  // `startEtcd` requests the permit only after it has found this member's WAL.
+  const evidence = { foreignData: 'absent', otherMember: 'absent', missingData: 'absent' } as const;
+  await startEtcd(host, spec.cluster.bootstrapId, async () =>
+    requirePermit(decideDataUse('adoption', evidence)),
+  );
 }
 
 /** Keeps a static pod, or a unit other than etcd.service, from starting etcd. Safe to repeat. */

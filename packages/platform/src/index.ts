@@ -155,7 +155,7 @@ export {
 } from './systemd/transient-unit.js';
 export type { LoadedUnitConfig } from './systemd/unit-config.js';
 export { reloadSystemd, type UnitSources, unitRelations, unitSources } from './systemd/unit-config.js';
-export { renderBaseUnit, renderDropIn, unitFileHeader } from './systemd/unit-file.js';
+export { renderBaseUnit, renderDropIn, renderUnitScript, unitFileHeader } from './systemd/unit-file.js';
 export { readUnitLog, recentUnitLines } from './systemd/unit-journal.js';
 export { runTemporaryProgram, runWithStallTimeout } from './temporary/run-temporary.js';
 export type {

@@ -130,7 +130,8 @@ export class DataGate {
     pid: number | undefined,
   ): Promise<Pick<HazardFacts, 'disk' | 'log'>> {
     const { observer, walTracker } = this.parts;
-    if (pid !== undefined && (await walTracker.isIntact(spec.etcd.dataDir, pid))) {
+    const hadConflict = await this.host.files.exists(this.host.paths.lostWrites);
+    if (pid !== undefined && !hadConflict && (await walTracker.isIntact(spec.etcd.dataDir, pid))) {
       const why = 'its WAL is as etcd left it';
       return {
         disk: { kind: 'checked', position: undefined, remembered: undefined, behind: false, why, forMs: 0 },

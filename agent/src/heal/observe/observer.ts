@@ -494,6 +494,7 @@ export class Observer {
     // Before etcd 3.4, the alarm list is polled only once a minute.
     if (kind === 'compact' || kind === 'defragment' || kind === 'disarm') this.alarms.forget();
     if (kind === 'quarantineData') this.database.forget();
+    if (kind === 'finishRepair') await this.lostWrites.clear();
     if (kind === 'writeRow') this.rows.noteWrite();
     if (kind === 'quarantineData' || kind === 'finishRepair') await this.service.forgetData();
   }

@@ -60,7 +60,7 @@ export const exemptions = [
   {
     reasons: ['crash'],
     hazards: ['fenced', 'restoring', 'versionSkipped', 'writesLost', 'repairing', 'defragmenting'],
-    rationale: 'The restart must work without an agent. If the agent stops etcd, no restart follows.',
+    rationale: 'The restart must work without an agent, which prevents it once it has found the hazard.',
   },
   {
     reasons: ['bootWithoutAgent', 'afterDefrag'],
@@ -70,7 +70,7 @@ export const exemptions = [
   { reasons: ['repair', 'join'], hazards: ['repairing'], rationale: 'The start is part of the repair.' },
   {
     reasons: ['join'],
-    hazards: ['missingData', 'versionSkipped'],
+    hazards: ['missingData', 'damagedDatabase', 'staleWal', 'writesLost', 'versionSkipped'],
     rationale: 'A new member has no data, and selects a binary that matches the cluster.',
   },
   {
@@ -90,7 +90,7 @@ export const exemptions = [
   },
   {
     reasons: ['adoption'],
-    hazards,
+    hazards: allExcept('foreignData', 'otherMember', 'missingData'),
     rationale: 'The member has just served, and a rollback would start the same data without any check.',
   },
 ] as const satisfies readonly Exemption[];

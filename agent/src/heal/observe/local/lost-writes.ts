@@ -81,6 +81,12 @@ export class LostWritesCheck {
     this.last = undefined;
   }
 
+  /** Call this when the data has been replaced. */
+  async clear(): Promise<void> {
+    this.finding = undefined;
+    await this.file.save(undefined).catch(ignoreErrors(FileError));
+  }
+
   private async judge(
     spec: MemberSpec,
     { commit = 0 }: WalEnd,
