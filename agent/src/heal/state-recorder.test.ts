@@ -2,7 +2,8 @@ import { beforeEach, expect, it } from 'vitest';
 import { recordFileSystems } from '../member/data/file-systems.js';
 import { ObservationHistory } from './observe/cluster/observation-history.js';
 import { ServedReadTracker } from './observe/cluster/served-reads.js';
-import { observed, testMemberId } from './plan/testdata/observed-states.js';
+import { planHeal } from './plan/plan-heal.js';
+import { observed, testMemberId, wipedState } from './plan/testdata/observed-states.js';
 import { StateRecorder } from './state-recorder.js';
 import { discardedEvents, StepFixture } from './testing/step-fixture.js';
 
@@ -18,7 +19,7 @@ const record = async () =>
     discardedEvents,
     new ObservationHistory(positions),
     new ServedReadTracker(undefined),
-  ).record(await node.assess());
+  ).record({ ...(await node.assess()), plan: planHeal(observed(node.facts)) });
 
 it.each([
   ['the member serves from it', 'new', own, data.wal],
@@ -48,4 +49,26 @@ it('raft positions are saved, and a replacement request is deleted only after it
   node.nowMs = 600_000;
   await record();
   expect((await heal.read()).order).toBeUndefined();
+});
+
+it.each([
+  ['stops the repairs', 3, wipedState, true],
+  ['is below the limit', 2, wipedState, false],
+  ['has not happened', 3, observed, false],
+])('the time of a failure that %s is saved only if it is needed', async (_, length, state, isSaved) => {
+  const { wallMs } = observed();
+  const history = Array.from({ length }, () => ({
+    rule: 'rejoinDataGone',
+    startedMs: wallMs,
+    endedMs: wallMs,
+  }));
+  node.facts = state({ history, watchedMs: 0 });
+  await record();
+  node.facts = { ...node.facts, wallMs: wallMs + 1_000 };
+  await record();
+  expect((await node.host.heal.read()).relapsedAt).toBe(isSaved ? new Date(wallMs).toISOString() : undefined);
+  node.facts = {};
+  await node.beginRepair();
+  await node.run({ kind: 'finishRepair', id: testMemberId(7) });
+  expect((await node.host.heal.read()).relapsedAt).toBeUndefined();
 });

@@ -246,3 +246,12 @@ it.each(['startEtcd', 'startJoin'] as const)('%s waits until the start job has r
   );
   expect((await node.host.services.observe()).kind).toBe('active');
 });
+
+it.each([
+  [{ kind: 'disputed', groups: [], copies: [] }, true],
+  [{ kind: 'differ', others: [], agreeing: 2 }, undefined],
+] as const)('a repair that begins with the hashes %j keeps the data: %s', async (hashes, keepsData) => {
+  node.facts = { hashes };
+  await node.run({ kind: 'beginRepair', oldId: newId });
+  expect((await journal())?.keepsData).toBe(keepsData);
+});

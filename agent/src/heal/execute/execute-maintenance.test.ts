@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { EtcdError } from '@etcd-agent/etcd';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { AgentHost } from '../../host/agent-host.js';
+import { fakeGate } from '../../member/testing/fake-gate.js';
 import { MaintenanceState } from '../observe/maintenance-state.js';
 import * as offlineRules from '../plan/maintenance/offline-defrag.js';
 import type { MaintenanceFacts } from '../plan/maintenance-facts.js';
@@ -164,4 +165,27 @@ it("defragmenting a peer's large database never stops the local member", async (
   onTestFinished(() => quorum.mockRestore());
   await node.run({ kind: 'defragment', peer: 'etcd1' }, offlineFor(node));
   expect([node.service, node.etcd.defragmented]).toEqual(['active', [1]]);
+});
+
+it("a peer's damaged database is not defragmented either", async () => {
+  const node = withUnattendedPeer(nodeWith());
+  await node.run({ kind: 'defragment', peer: 'etcd1' }, { gate: fakeGate(() => 'damaged') });
+  expect(node.etcd.defragmented).toEqual([]);
+});
+
+it('a slow check postpones the defragmentation, and its permit is used once, soon, and for that member', async () => {
+  const node = withUnattendedPeer(nodeWith());
+  const gate = fakeGate(() => {
+    node.nowMs += 2_000;
+    return undefined;
+  });
+  const defragment = (target = {}) => node.run({ kind: 'defragment', ...target }, { gate });
+  await defragment({ peer: 'etcd1' });
+  await defragment();
+  node.nowMs += 5 * 60_000;
+  await defragment();
+  expect([node.etcd.defragmented, node.maintenance.lastDefrag]).toEqual([[], undefined]);
+  await defragment();
+  await defragment();
+  expect(node.etcd.defragmented).toEqual([2]);
 });

@@ -8,7 +8,7 @@
 
 import { defragMsMax, type EtcdConnection, EtcdError } from '@etcd-agent/etcd';
 import { ServiceError } from '@etcd-agent/platform';
-import { dbLoadMsPerByte, formatDuration, type MemberSpec } from '@etcd-agent/protocol';
+import { dbLoadMsPerByte, Fault, formatDuration, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { Mutex } from '../../host/mutex.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
@@ -224,6 +224,8 @@ export class OfflineDefrag {
       await replace();
     } catch (error) {
       this.copying.signal.throwIfAborted();
+      // A refusal is not the tool's fault, so the member's replacement can be defragmented offline.
+      if (error instanceof Fault && error.kind === 'refused') throw error;
       this.fail(error);
     }
   }

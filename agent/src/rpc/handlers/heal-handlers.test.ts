@@ -1,6 +1,12 @@
 import { expect, test } from 'vitest';
 import type { ObservedState } from '../../heal/plan/observed-state.js';
-import { cluster, journal, observed, testMemberId } from '../../heal/plan/testdata/observed-states.js';
+import {
+  cluster,
+  journal,
+  observed,
+  stoppedState,
+  testMemberId,
+} from '../../heal/plan/testdata/observed-states.js';
 import { fakeAgent, refused, restoreOperation } from '../testing/fake-agent.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
 
@@ -76,4 +82,20 @@ test('a disk is not accepted while the WAL disk is unmounted', async () => {
   await host.store.saveSpec(spec);
   await call('disk.accept', request);
   expect((await host.heal.read()).fileSystem).toMatchObject({ id: 'root' });
+});
+
+test('a replacement compares the logs first, so that its preview can state the loss', async () => {
+  let log: ObservedState['log'] = { kind: 'notCompared' };
+  const healer = {
+    assess: async () => ({ observed: observed({ ...stoppedState(), log }) }),
+    async compareLog() {
+      log = { kind: 'lost', why: 'index 9', override: '', forMs: 0 };
+    },
+  };
+  const { guards } = await fakeAgent({ healer }).call('member.replace', { ...request, dryRun: true });
+  expect(guards.filter(({ ok }) => !ok)).toEqual([]);
+  expect(guards.at(-1)).toMatchObject({
+    guard: 'discardsWrites',
+    reason: expect.stringContaining('index 9'),
+  });
 });

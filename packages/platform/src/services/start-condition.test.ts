@@ -151,6 +151,21 @@ test.each<[string, 'met' | 'unmet', readonly string[], string, ((world: World) =
   },
 );
 
+test("a restart without a WAL waits for the agent's repair, or fails with the agent's reason", async () => {
+  const { at, wal, markDiskVerified, ...fixture } = world();
+  const unit = { ...fixture.unit, startedWithFile: at('started-with') };
+  writeFileSync(unit.startedWithFile, '');
+  await markDiskVerified();
+  rmSync(wal(), { recursive: true });
+  const refuses = 'printf "refuse 1\\nhealing is paused\\n" >"$verdict_file"';
+  expect(conditionBySystemd(unit, { AGENT: 'active', WHILE_WAITING: refuses })).toBe('unmet');
+  const message = readFileSync(at('start-blocked'), 'utf8');
+  expect(message).toContain('etcd-agent: healing is paused');
+  expect(message).not.toContain('systemctl start etcd-agent');
+  const repairs = 'touch "$first_start_permit"; echo boot >"$verified"; rm "$blocked"';
+  expect(conditionBySystemd(unit, { AGENT: 'active', WHILE_WAITING: repairs })).toBe('met');
+});
+
 test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
   ['nothing has changed', 'met', () => {}],
   ['etcd has appended to the WAL', 'met', ({ write }) => write(segments[1]!, 'more'.repeat(50_000))],

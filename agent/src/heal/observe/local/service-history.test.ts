@@ -30,3 +30,13 @@ it('a start counts as failed until etcd responds after a minute of uptime', asyn
   }
   expect(counts).toEqual([1, 1, 1, 0]);
 });
+
+it('successful restarts in quick succession do not lengthen the backoff', async () => {
+  const { host, spec } = new FakeNode();
+  const history = new ServiceHistory(host);
+  for (const pid of [1, 2, 3]) {
+    history.noteStart();
+    history.noteResponse(observed().own, await history.observe({ kind: 'active', pid }, spec, 0));
+  }
+  expect((await history.observe({ kind: 'active', pid: 3 }, spec, 0)).failedStarts).toBe(1);
+});

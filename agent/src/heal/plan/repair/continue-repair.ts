@@ -221,7 +221,7 @@ function beforeAdd(
       `${journal.condemned?.path} is not the same directory as when the repair began; inspect it, and move it aside manually if it is not needed`,
     );
   }
-  if (data.content) return quarantine(observed, journal);
+  if (data.content) return quarantine(observed, journal, 'the data belongs to a removed member');
   const entry = localMemberEntry(cluster, observed);
   if (entry !== undefined) {
     if (entry.started && entry.role === 'voter') return removePrevious(observed, journal, cluster, entry.id);
@@ -250,7 +250,7 @@ function beforeAdd(
 }
 
 /** The cluster may have lost writes since the repair began, so the logs are compared once more. */
-function quarantine(observed: ObservedState, journal: RepairJournal): HealOutcome {
+function quarantine(observed: ObservedState, journal: RepairJournal, why: string): HealOutcome {
   const comparison = compareLogIfDue('resumeRepair', observed, true);
   if (comparison !== undefined) return comparison;
   const log = localLog(observed);
@@ -258,11 +258,7 @@ function quarantine(observed: ObservedState, journal: RepairJournal): HealOutcom
     return act(journal, { kind: 'abandonRepair' }, log.why);
   // Failed attempts to join would otherwise fill the disk.
   const keep = journal.joining ? log.kind === 'lost' : journal.keepsData === true || !isRedundant(log);
-  return act(
-    journal,
-    { kind: 'quarantineData', ...(keep && { keep }) },
-    'the data belongs to a removed member',
-  );
+  return act(journal, { kind: 'quarantineData', ...(keep && { keep }) }, why);
 }
 
 /**
@@ -329,7 +325,7 @@ function afterAdd(
         'resumeRepair/otherDisk',
         'the data directory is on a different file system than before',
       );
-    return act(journal, { kind: 'quarantineData' }, 'the data does not belong to the new member');
+    return quarantine(observed, journal, 'the data does not belong to the new member');
   }
   // The member started and then lost its data. It may have voted or acknowledged writes, so its ID must not be reused.
   if (data.wal.kind === 'none' && entry.started)
