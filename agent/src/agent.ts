@@ -31,6 +31,7 @@ import { migrateBinaries } from './member/selinux/migrate-binaries.js';
 import { refreshUnit } from './member/service/etcd-unit.js';
 import type { AgentInfo } from './reconciler/observe.js';
 import { startReconciler } from './reconciler/reconciler.js';
+import { watchForRemoval } from './reconciler/retirement/removal-watch.js';
 import { ActivityReport } from './reconciler/watchdog/activity-report.js';
 import type { LoopHeartbeat } from './reconciler/watchdog/stalled-loops.js';
 import { CloneWatch } from './report/clones/clone-watch.js';
@@ -47,7 +48,7 @@ import { problemObserver } from './report/webhook/observe-problems.js';
 import type { RpcCallContext } from './rpc/call-context.js';
 import { rpcHandlers } from './rpc/handlers.js';
 import { type AgentListener, type AuthenticatedCaller, openListener } from './rpc/listener.js';
-import { reportClone } from './rpc/peer-links.js';
+import { queryMembership, reportClone } from './rpc/peer-links.js';
 import { version } from './version.js';
 
 export interface Agent {
@@ -176,6 +177,12 @@ export async function startAgent(
   const activity = new ActivityReport(host, reconciler, () => identity);
   activity.start();
   if (spec !== undefined) trustPeersOf(spec);
+  reconciler.onRetired = () => {
+    // The nodes that check their connections before this one is added again may all be new.
+    listener.trustPeers(undefined);
+    refreshSecrets();
+  };
+  const removal = watchForRemoval(host, reconciler, queryMembership);
   return {
     port: listener.port,
     listener,
@@ -195,6 +202,7 @@ export async function startAgent(
         stateFiles.close(),
         disks.close(),
         clones.close(),
+        removal.close(),
         activity.close(),
       ]);
       await reconciler.close();
@@ -234,10 +242,7 @@ export async function startAgent(
         trustPeersOf(applied);
         reconciler.healer.wake();
         schedule.onSpec(applied);
-        notifier.refresh();
-        uploader
-          .configure()
-          .catch((error: unknown) => log.error({ err: error }, 'cannot update the S3 credentials'));
+        refreshSecrets();
       },
       onRenewed: (renewed) => {
         identity = renewed;
@@ -256,6 +261,13 @@ export async function startAgent(
       onRefused: (method, kind) => callLog.warn({ method, kind }, 'RPC request refused'),
       onError: (method, error) => callLog.error({ method, err: error }, 'RPC request failed'),
     });
+  }
+
+  function refreshSecrets(): void {
+    notifier.refresh();
+    uploader
+      .configure()
+      .catch((error: unknown) => log.error({ err: error }, 'cannot update the S3 credentials'));
   }
 
   function trustPeersOf(current: MemberSpec): void {

@@ -1,7 +1,7 @@
 /** `apply --converge` with real agents and etcd. test/hosts/readme.test.ts covers real ssh and package installation. */
 
 import { once } from 'node:events';
-import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { beforeAll, expect, test } from 'vitest';
 import {
@@ -16,6 +16,7 @@ import {
 import { mockSsh } from '../support/mock-ssh.js';
 import { rotatingSample, rotatingVariant } from '../support/rotation.js';
 import { powerOff } from '../worlds/loopback/faults.js';
+import { expectRetired, movedDataDirs } from '../worlds/loopback/retirement.js';
 
 interface Converge {
   readonly outcome: string;
@@ -211,14 +212,38 @@ if (replaced === 'lost')
     expect((await cluster.etcdctl(['get', 'key'], [cluster.node('etcd3')])).stdout).toBe('key\nvalue\n');
   });
 
+if (replaced === 'lost')
+  test('a replaced host retires when it boots, and joins again although the etcd version has changed', async () => {
+    const node = cluster.node('etcd0');
+    await node.startAgent();
+    await expectRetired(node, 'etcd1, etcd2');
+    edit([0, 1, 2, 3], '3.5.16', 'snapshotCount: 7000,');
+    expectExit(await converge('--yes'), 0);
+    await expectConverged('3.5.16');
+    expect(movedDataDirs(node)).toHaveLength(1);
+    expect((await cluster.etcdctl(['get', 'key'], [node])).stdout).toBe('key\nvalue\n');
+  });
+
 if (replaced === 'reinstalled')
   test('adds a reinstalled host back after token --replace', async () => {
     const node = cluster.node('etcd2');
     await powerOff(node);
-    for (const path of [node.dataDir, node.stateDir]) rmSync(path, { recursive: true });
+    for (const path of [node.dataDir, node.stateDir]) renameSync(path, `${path}.old`);
     await node.startAgent();
     await cluster.must(['token', node.name, '--replace']);
     expect(stagesOf(documentOf(await converge('--yes')))).toEqual(['install', 'bootstrap']);
     await expectConverged('3.5.30');
     expect((await cluster.etcdctl(['get', 'key'], [node])).stdout).toBe('key\nvalue\n');
+  });
+
+if (replaced === 'reinstalled')
+  test('a host retires when it boots after a new host has taken its name', async () => {
+    const node = cluster.node('etcd2');
+    await powerOff(node);
+    for (const path of [node.dataDir, node.stateDir]) {
+      rmSync(path, { recursive: true });
+      renameSync(`${path}.old`, path);
+    }
+    await node.startAgent();
+    await expectRetired(node, 'etcd0, etcd1');
   });

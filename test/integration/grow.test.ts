@@ -12,6 +12,7 @@ import { rotatingVariant } from '../support/rotation.js';
 import { testSampler } from '../support/test-sampler.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
+import { expectRetired } from '../worlds/loopback/retirement.js';
 
 const sampledTest = testSampler(3);
 
@@ -131,10 +132,21 @@ test('the cluster shrinks to three nodes without losing a write, but only after 
   await world.roundWithoutOutage(
     async () => {
       for (const name of ['etcd3', 'etcd4']) await cluster.must(['member', 'remove', name, '--yes']);
+      const status = await cluster.node('etcd3').agentCommand(['status', '-o', 'json']);
+      expect(JSON.parse(status.stdout)).toMatchObject({ retired: null });
+      await cluster.node('etcd4').terminateAgent();
       await cluster.must(['apply', '-f', file]);
     },
     { of: nodes.slice(0, 3) },
   );
+});
+
+test('a removed node retires, whether its agent was up or down at the time', async () => {
+  const { cluster } = world;
+  await expectRetired(cluster.node('etcd3'), 'the coordinator');
+  await cluster.node('etcd4').startAgent();
+  await expectRetired(cluster.node('etcd4'), 'etcd0, etcd1, etcd2');
+  expect((await cluster.node('etcd4').agentCommand(['status'])).stdout).toMatch(/^retired +removed from/m);
 });
 
 test('a replaced healthy host is removed only after its replacement has joined', async () => {
@@ -167,6 +179,7 @@ test('a replaced healthy host is removed only after its replacement has joined',
   );
   const members = await waitFor('the member list', () => world.list(next));
   expect(members.map(({ name }) => name).sort()).toEqual(['etcd1', 'etcd2', 'etcd5']);
+  await expectRetired(previous, 'the coordinator');
   expect((await cluster.must(['topology'])).stdout).not.toMatch(/name: etcd0\b/);
   expectExit(await cluster.coordinator(['status']), 0);
   expectExit(await cluster.coordinator(['apply', '-f', withNodes(next), '--dry-run', '--exit-code']), 0);

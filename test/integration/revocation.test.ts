@@ -17,6 +17,8 @@ import { releasedPrograms } from '../support/releases.js';
 import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { acceptsTls } from '../worlds/loopback/client-access.js';
+import { powerOff } from '../worlds/loopback/faults.js';
+import { expectRetired, movedDataDirs } from '../worlds/loopback/retirement.js';
 
 let cluster: TestCluster;
 const options = {
@@ -118,11 +120,28 @@ test('a removed node loses access with every certificate it had, and can join ag
   expect(await accepting(previous)).toEqual([3, 3, 3, 3, 3, 3]);
   await cluster.must([...removal(cluster, node), '--yes']);
   expect(await accepting(previous, { nodes: cluster.nodes.slice(0, 2) })).toEqual([0, 0, 0, 0, 0, 0]);
+  await expectRetired(node, 'the coordinator');
 
   cluster.writeTopology(fullTopology);
   await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
   expectExit(await cluster.bootstrap(), 0);
   expect(await accepting([...previous, ...ofNode(node)])).toEqual([0, 0, 0, 0, 0, 0, 3, 3, 3]);
+  expect(movedDataDirs(node)).toHaveLength(1);
+});
+
+test("apply reverses a wrong retirement without moving the member's data", async () => {
+  const node = cluster.node('etcd1');
+  await powerOff(node);
+  const specFile = join(node.stateDir, 'member-spec.json');
+  const spec = JSON.parse(readFileSync(specFile, 'utf8')) as { memberId: string };
+  const retirement = { at: new Date(), by: 'mistake', memberId: spec.memberId, spec };
+  writeFileSync(join(node.stateDir, 'retirement.json'), JSON.stringify(retirement));
+  rmSync(specFile);
+  await node.startAgent();
+  await expectRetired(node, 'mistake');
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+  expect((await cluster.must(['status', '-o', 'json'])).stdout).toContain(spec.memberId);
+  expect(movedDataDirs(node)).toEqual([]);
 });
 
 test("certs revoke --operator replaces the operator's key, even if run from a copy of the state whose key is already revoked", async () => {

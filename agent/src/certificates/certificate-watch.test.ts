@@ -12,7 +12,10 @@ test('records one event per certificate at each expiry threshold', async () => {
   let day = 0;
   const host = {
     clock: { now: () => new Date(issuedAt.getTime() + day * 24 * 3_600_000) },
-    store: { identity: async () => ({ certificate, agentCa: certificate }) },
+    store: {
+      retirement: async () => undefined,
+      identity: async () => ({ certificate, agentCa: certificate }),
+    },
     paths: { certificatesDir: '/none' },
     files: { exists: async () => false, read: async () => undefined, readText: async () => undefined },
   } as unknown as AgentHost;

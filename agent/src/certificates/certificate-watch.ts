@@ -38,6 +38,7 @@ export class CertificateWatch {
 
   /** Records an event for each expiring or expired certificate whose status has changed. */
   async poll(): Promise<void> {
+    if ((await this.host.store.retirement()) !== undefined) return;
     const now = this.host.clock.now();
     for (const { name, notBefore, notAfter } of await certificateViews(this.host)) {
       const expiryStatus = classifyExpiry(

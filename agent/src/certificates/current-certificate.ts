@@ -7,7 +7,7 @@ import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentSpecEntry } from '../host/agent-host.js';
 
 /** Matches any certificate that the agent CA issued for the peer. */
-const anyCertificate = '*';
+export const anyCertificate = '*';
 
 /** Returns a copy of the spec without the peers' certificate fingerprints, which a new coordinator has made obsolete. */
 export function withoutPeerPins(spec: MemberSpec): MemberSpec {

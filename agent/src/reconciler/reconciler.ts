@@ -4,17 +4,20 @@
  */
 
 import type { MemberId } from '@etcd-agent/etcd';
+import { Fault } from '@etcd-agent/protocol';
 import { Healer } from '../heal/healer.js';
 import { defaultHealerDependencies, type HealerDependencies } from '../heal/healer-dependencies.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { type ReadCache, withReadCache, withSingleStat } from '../host/cached-files.js';
 import { Loop } from '../host/loop.js';
 import { Mutex } from '../host/mutex.js';
+import { retirementText } from '../host/state/retirement.js';
 import type { StoredIdentity } from '../host/state/store.js';
 import { WalTracker } from '../member/data/wal-tracker.js';
 import { executeReconcileStep } from '../member/execute.js';
 import { planReconcile, type ReconcileInput, type ReconcileWait } from '../member/plan/plan.js';
 import { type LocalObservation, observeLocal } from './observe.js';
+import { refuseStart, retireNode } from './retirement/retire.js';
 import { ConfigTrialWatch } from './rollback/trial-watch.js';
 import type { LoopHeartbeat } from './watchdog/stalled-loops.js';
 
@@ -38,6 +41,9 @@ export interface Reconciler {
   onStart(): void;
   /** Returns the time at which each background loop last started an iteration. */
   heartbeats(): readonly LoopHeartbeat[];
+  /** See `node.retire`. */
+  retire(by: string, generation: number): Promise<void>;
+  onRetired?: () => void;
   close(): Promise<void>;
 }
 
@@ -78,7 +84,7 @@ export async function startReconciler(
     onError: (error) => log.error({ err: error }, 'local reconciliation failed'),
   });
   healer.start();
-  return {
+  const reconciler: Reconciler = {
     mutex,
     healer,
     waiting: () => [...waiting, ...healer.conditions.waiting()],
@@ -88,11 +94,24 @@ export async function startReconciler(
       { loop: 'local files', atMs: loop.heartbeatMs },
       { loop: 'healing', atMs: healer.roundStartedMs },
     ],
+    retire: (by, generation) => mutex.run(() => retire(by, generation)),
     async close() {
       await Promise.all([loop.close(), healer.close()]);
       await services.close();
     },
   };
+  return reconciler;
+
+  async function retire(by: string, generation: number): Promise<void> {
+    if (((await host.store.spec())?.generation ?? 0) > generation)
+      throw new Fault('staleGeneration', `this node's configuration is newer than generation ${generation}`);
+    const retirement = await retireNode(host, by);
+    if (retirement === undefined) return;
+    waiting = [];
+    healer.wake();
+    reconciler.onRetired?.();
+    await healer.events.record('done', 'retire', retirementText(retirement));
+  }
 
   /**
    * Deletes the `diskVerified` marker file if etcd is stopped. While etcd is down, the disk could be swapped or
@@ -115,6 +134,8 @@ export async function startReconciler(
   }
 
   async function tick(): Promise<void> {
+    const retirement = await host.store.retirement();
+    if (retirement !== undefined) return refuseStart(host, retirement);
     const observed = withSingleStat(host.files);
     const watched = { ...host, files: withReadCache(observed, clock, readCache) };
     const serviceState = services.observeCached();

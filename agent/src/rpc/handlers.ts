@@ -29,6 +29,8 @@ import { etcdUnit } from '../member/service/etcd-unit.js';
 import { quarantine, startEtcd } from '../member/service/start-etcd.js';
 import { observeNode } from '../reconciler/observe.js';
 import type { Reconciler } from '../reconciler/reconciler.js';
+import { planReturn } from '../reconciler/retirement/plan/plan-retirement.js';
+import { prepareReturn } from '../reconciler/retirement/retire.js';
 import { beginSettingsTrial } from '../reconciler/rollback/begin-trial.js';
 import { unlessStalled } from '../report/stalled-disk/unless-stalled.js';
 import type { RpcCallContext } from './call-context.js';
@@ -76,6 +78,11 @@ const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
     ),
 
   'node.dependents': async (_params, { host }) => ({ units: (await host.dependents?.list()) ?? [] }),
+
+  async 'node.retire'({ generation }, { reconciler }) {
+    await reconciler.retire('the coordinator', generation);
+    return {};
+  },
 
   'preflight.begin': (params, context) => unlessStalled(context, context.preflight.begin(params)),
 
@@ -206,7 +213,10 @@ export async function applySpec(
       `the configuration is for ${spec.cluster.name}/${spec.node}, but this agent is ${identity.cluster}/${identity.node}`,
     );
   }
-  const [known, current] = await Promise.all([host.store.spec(), effectiveSpec(host)]);
+  const [stored, current] = await Promise.all([host.store.spec(), effectiveSpec(host)]);
+  const retirement = await host.store.retirement();
+  const isReturning = retirement !== undefined && planReturn(retirement.spec, spec) !== 'otherCluster';
+  const known = isReturning ? retirement.spec : stored;
   if (known !== undefined && spec.generation < known.generation) {
     throw new Fault(
       'staleGeneration',
@@ -235,7 +245,8 @@ export async function applySpec(
       );
     }
   }
-  if (known !== undefined) await beginSettingsTrial(host, known, spec);
+  if (stored !== undefined) await beginSettingsTrial(host, stored, spec);
+  if (retirement !== undefined) await prepareReturn(host, retirement, spec);
   await host.store.saveSpec(spec);
   const applied = (await effectiveSpec(host))!;
   const record = await host.store.dataDirRecord();

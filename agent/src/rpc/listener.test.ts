@@ -7,13 +7,22 @@ import {
   readCertificateRequest,
 } from '@etcd-agent/pki';
 import { dialLink, type LinkChannel, silentLogger, systemClock } from '@etcd-agent/platform';
-import { closeCodes, identityUri, linkPaths, rpcLimits, subprotocols } from '@etcd-agent/protocol';
+import {
+  agentMethods,
+  closeCodes,
+  identityUri,
+  linkPaths,
+  rpcClient,
+  rpcLimits,
+  subprotocols,
+} from '@etcd-agent/protocol';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import * as enrolment from '../certificates/enrolment.js';
 import type { AgentHost, AgentSpecEntry } from '../host/agent-host.js';
 import { Mutex } from '../host/mutex.js';
 import type { StoredIdentity } from '../host/state/store.js';
 import { type AgentListener, openListener } from './listener.js';
+import { queryMembership } from './peer-links.js';
 
 const keyRequest = { algo: 'ecdsa', size: 256 } as const;
 const now = new Date();
@@ -120,9 +129,70 @@ it('at most four enrolments run at once', async () => {
   await expect.poll(open, { timeout: 30_000 }).toBeDefined();
 });
 
+it('an agent can learn whether it is still listed, from a peer that proves its name', async () => {
+  const member = await enrol('etcd1');
+  const spec = {
+    generation: 4,
+    cluster: { clusterId: 'c'.repeat(16) },
+    agents: [pinOf(member)],
+    initialCluster: [{ name: 'etcd1' }, { name: 'unadopted' }],
+  };
+  const store = {
+    spec: async (): Promise<unknown> => spec,
+    retirement: async (): Promise<unknown> => undefined,
+  };
+  const { port } = await listen([], { store });
+  const ask = (self: StoredIdentity, name = 'etcd0') =>
+    queryMembership({ name, address: '127.0.0.1', port, certificateSha256: 'outdated' }, self);
+  const unlisted = { kind: 'unlisted', generation: 4, clusterIds: [spec.cluster.clusterId] };
+  const removed = await enrol('etcd2');
+  expect(await ask(member)).toEqual({ kind: 'listed' });
+  expect(await ask(await enrol('unadopted'))).toEqual({ kind: 'listed' });
+  expect(await ask(await enrol('etcd1'))).toEqual(unlisted);
+  expect(await ask(removed)).toEqual(unlisted);
+  await expect(ask(removed, 'etcd1')).rejects.toThrow('is etcd0, not etcd1');
+  const foreign = await enrol('etcd2', undefined, 'agent', await newAuthority('other'));
+  await expect(ask(foreign)).rejects.toThrow('not issued');
+  store.spec = async () => undefined;
+  expect(await ask(removed)).toEqual({ kind: 'unknown' });
+  store.retirement = async () => ({ spec });
+  expect(await ask(removed)).toEqual(unlisted);
+});
+
+it('the membership endpoint gives a removed node no other access', async () => {
+  const listener = await listen();
+  listener.trustPeers([]);
+  const link = await dial(listener.port, await enrol('etcd1'), 'membership');
+  await expect(rpcClient(link, agentMethods).call('peer.view', {})).rejects.toMatchObject({
+    kind: 'unknownMethod',
+  });
+});
+
+it('a repeated rejection is logged once in ten minutes, and hides no other reason', async () => {
+  const lines: object[] = [];
+  let nowMs = 0;
+  const listener = await listen([], {
+    log: { warn: (line: object) => lines.push(line) },
+    clock: { monotonicMs: () => nowMs },
+  });
+  listener.trustPeers([]);
+  const removed = await enrol('etcd1');
+  for (const caller of [removed, removed, await enrol('prometheus', undefined, 'monitor'), removed])
+    await expect(dial(listener.port, caller)).rejects.toThrow();
+  expect(lines).toHaveLength(2);
+  nowMs = 600_000;
+  await expect(dial(listener.port, removed)).rejects.toThrow();
+  expect(lines).toHaveLength(3);
+});
+
 /** @param events receives each admitted caller and each new identity */
-async function listen(events: object[] = []): Promise<AgentListener> {
-  const host = { config: { listen: '127.0.0.1:0' }, log: silentLogger, clock: systemClock } as AgentHost;
+async function listen(events: object[] = [], parts: object = {}): Promise<AgentListener> {
+  const host = {
+    config: { listen: '127.0.0.1:0' },
+    log: silentLogger,
+    clock: systemClock,
+    ...parts,
+  } as AgentHost;
   const listener = await openListener(host, await enrol('etcd0'), new Mutex(), {
     serve({ channel, ...caller }) {
       events.push(caller);
@@ -163,13 +233,13 @@ function pinOf({ node, certificate }: StoredIdentity): AgentSpecEntry {
 function dial(
   port: number,
   { certificate, key, agentCa }: StoredIdentity,
-  to: 'link' | 'enrolment' = 'link',
+  to: keyof typeof linkPaths = 'link',
 ): Promise<LinkChannel> {
   return dialLink({
     host: '127.0.0.1',
     port,
     path: linkPaths[to],
-    subprotocol: subprotocols[to],
+    subprotocol: subprotocols[to === 'enrolment' ? to : 'link'],
     certificate,
     key,
     trust: { kind: 'ca', ca: agentCa, accept: () => undefined },

@@ -2,7 +2,7 @@
  * Accepts RPC and enrolment connections. The caller's role is derived from its TLS certificate, and that role alone
  * determines which methods the caller may use. The agent never trusts a sender name supplied in a message.
  */
-import { type Certificate, certificatePem, createAuthority, readCertificate } from '@etcd-agent/pki';
+import { certificatePem, createAuthority, readCertificate } from '@etcd-agent/pki';
 import {
   type LinkAdmission,
   type LinkChannel,
@@ -28,9 +28,13 @@ import type { AgentHost, AgentSpecEntry } from '../host/agent-host.js';
 import { listenHost, listenPort } from '../host/config.js';
 import type { Mutex } from '../host/mutex.js';
 import type { StoredIdentity } from '../host/state/store.js';
+import { type Peer, serveMembership } from './membership.js';
 
 /** Maximum number of concurrent enrolments. Additional connections are rejected. */
 const enrolmentsMax = 4;
+/** Each kind of rejection is logged once per address in this period, up to a total of `loggedRejectionsMax`. */
+const rejectionLogMs = 600_000;
+const loggedRejectionsMax = 200;
 
 /** An authenticated caller. */
 export interface AuthenticatedCaller {
@@ -38,11 +42,6 @@ export interface AuthenticatedCaller {
   readonly name: string;
   readonly certificateSha256: string;
   readonly channel: LinkChannel;
-}
-
-interface Peer {
-  readonly name: string;
-  readonly certificate: Certificate;
 }
 
 export interface AgentListener {
@@ -75,6 +74,7 @@ export async function openListener(
   let peers: readonly AgentSpecEntry[] | undefined;
   let enrolments = 0;
   const connectedPeers = new Map<LinkChannel, Peer>();
+  const loggedRejections = new Map<string, number>();
 
   const server: LinkServer = await listenLink({
     host: listenHost(config.listen),
@@ -107,7 +107,9 @@ export async function openListener(
   }
 
   function admitToLink(arrival: UpgradeRequest): LinkAdmission {
-    if (arrival.path !== linkPaths.link) return { kind: 'refuse', status: 404, reason: 'not found' };
+    const asksForMembership = arrival.path === linkPaths.membership;
+    if (arrival.path !== linkPaths.link && !asksForMembership)
+      return { kind: 'refuse', status: 404, reason: 'not found' };
     if (identity === undefined) {
       return { kind: 'refuse', status: 403, reason: 'this agent is not enrolled yet: it needs a join token' };
     }
@@ -132,6 +134,12 @@ export async function openListener(
       };
     }
     const peer: Peer = { name: claimed.name, certificate };
+    if (asksForMembership)
+      return {
+        kind: 'admit',
+        subprotocol: subprotocols.link,
+        serve: (channel) => serveMembership(host.store, channel, peer),
+      };
     if (role === 'peer' && !isTrusted(peer)) return { kind: 'refuse', status: 403, reason: outdated(peer) };
     return {
       kind: 'admit',
@@ -177,6 +185,13 @@ export async function openListener(
   }
 
   function logRejection(arrival: UpgradeRequest, reason: string): void {
+    const nowMs = host.clock.monotonicMs();
+    for (const [key, atMs] of loggedRejections)
+      if (nowMs - atMs >= rejectionLogMs) loggedRejections.delete(key);
+    // A reason can contain the current time.
+    const key = `${arrival.remoteAddress} ${reason.replace(/\d/g, '')}`;
+    if (loggedRejections.has(key) || loggedRejections.size >= loggedRejectionsMax) return;
+    loggedRejections.set(key, nowMs);
     log.warn(
       { remoteAddress: withoutIpv4Prefix(arrival.remoteAddress), path: arrival.path, reason },
       'connection rejected',

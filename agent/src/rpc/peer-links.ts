@@ -11,6 +11,8 @@ import {
   identityFromUris,
   ignoreUnknownMethod,
   linkPaths,
+  type MembershipReport,
+  membershipMethods,
   type PeerView,
   type RpcClient,
   rpcClient,
@@ -18,7 +20,7 @@ import {
   subprotocols,
 } from '@etcd-agent/protocol';
 import type { PeerConnection } from '../backup/transfer/pull-snapshot.js';
-import { isCurrentCertificate } from '../certificates/current-certificate.js';
+import { anyCertificate, isCurrentCertificate } from '../certificates/current-certificate.js';
 import type { AgentSpecEntry, PeerLinks } from '../host/agent-host.js';
 import type { StoredIdentity } from '../host/state/store.js';
 
@@ -36,6 +38,7 @@ interface OpenLink {
 
 /** The healing loop waits for a connection attempt that another caller has started. */
 const sharedDialMsMax = 1_500;
+const membershipMsMax = 2_000;
 
 export function openPeerLinks(): PeerLinks {
   const links = new Map<string, OpenLink>();
@@ -140,16 +143,35 @@ export async function reportClone(original: PeerAddress, self: StoredIdentity): 
   }
 }
 
+/**
+ * See `membership.get`. The peer is identified by the CA and its name, because it may have been reinstalled or have
+ * renewed its certificate since this node last received a spec.
+ */
+export async function queryMembership(peer: PeerAddress, self: StoredIdentity): Promise<MembershipReport> {
+  const unpinned = { ...peer, certificateSha256: anyCertificate };
+  const channel = await openChannel(unpinned, self, membershipMsMax, linkPaths.membership);
+  try {
+    return await rpcClient(channel, membershipMethods).call('membership.get', {}, membershipMsMax);
+  } finally {
+    channel.close(closeCodes.normal, '');
+  }
+}
+
 async function dial(
   peer: PeerAddress,
   self: StoredIdentity,
   deadlineMs: number,
   key: string,
 ): Promise<OpenLink> {
-  const channel = await dialLink({
+  const channel = await openChannel(peer, self, deadlineMs, linkPaths.link);
+  return { channel, caller: rpcClient<AgentMethods>(channel, agentMethods), key };
+}
+
+function openChannel(peer: PeerAddress, self: StoredIdentity, deadlineMs: number, path: string) {
+  return dialLink({
     host: peer.address,
     port: peer.port,
-    path: linkPaths.link,
+    path,
     subprotocol: subprotocols.link,
     certificate: self.certificate,
     key: self.key,
@@ -160,7 +182,6 @@ async function dial(
     },
     limits: { ...rpcLimits, handshakeMsMax: deadlineMs },
   });
-  return { channel, caller: rpcClient<AgentMethods>(channel, agentMethods), key };
 }
 
 function identityMismatch(pem: string, peer: PeerAddress, cluster: string): string | undefined {

@@ -24,6 +24,7 @@ export class RunningNode {
   isListed = true;
   isUp = true;
   isAgentUp = true;
+  isRetired = false;
   clientURL: string;
   version = '3.5.30';
   installedVersion = '3.5.30';
@@ -78,6 +79,10 @@ export class RunningNode {
     return {
       'agent.level': () => ({ level: this.level }),
       'node.observe': () => this.observe(),
+      'node.retire': () => {
+        this.isRetired = true;
+        return {};
+      },
       'heal.status': () => healStatusOf(this.name),
       'install.look': () => ({ etcd: { kind: 'found', version: this.installedVersion } }) as never,
       'etcd.trial': () => ({ state: 'none', why: '' }),

@@ -73,6 +73,8 @@ export {
   agentMethods,
   type EnrolmentMethods,
   enrolmentMethods,
+  type MembershipReport,
+  membershipMethods,
 } from './methods.js';
 export {
   Fault,

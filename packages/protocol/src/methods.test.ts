@@ -18,6 +18,7 @@ describe("the agent's RPC methods", () => {
       'peer.whoami': 'coordinator peer',
       'node.observe': 'coordinator',
       'node.dependents': 'coordinator',
+      'node.retire': 'coordinator',
       'preflight.begin': 'coordinator',
       'preflight.probe': 'coordinator',
       'dns.resolve': 'coordinator',

@@ -21,7 +21,7 @@ import { restoreSourceMethods } from './methods/restore-source-methods.js';
 import { salvageMethods } from './methods/salvage-methods.js';
 import { snapshotMethods } from './methods/snapshot-methods.js';
 import { defineMethods, pemSchema } from './rpc/method-table.js';
-import { sha256Schema } from './schemas/scalars.js';
+import { hexIdSchema, sha256Schema } from './schemas/scalars.js';
 
 export const agentMethods = {
   ...adoptionMethods,
@@ -63,6 +63,23 @@ export const enrolmentMethods = defineMethods({
     params: z.strictObject({ certificate: pemSchema }),
     result: z.strictObject({ certificateSha256: sha256Schema }),
   },
+});
+
+const membershipReportSchema = z.discriminatedUnion('kind', [
+  z.strictObject({ kind: z.enum(['listed', 'unknown']) }),
+  z.strictObject({
+    kind: z.literal('unlisted'),
+    generation: z.int().min(1),
+    /** The cluster's current ID, and its IDs before each restore. */
+    clusterIds: z.array(hexIdSchema),
+  }),
+]);
+export type MembershipReport = z.infer<typeof membershipReportSchema>;
+
+/** The only method available to an agent that has left the topology. */
+export const membershipMethods = defineMethods({
+  /** Reports whether the spec lists the caller with its current key. The result is `unknown` if there is no spec. */
+  'membership.get': { roles: ['peer'], params: z.strictObject({}), result: membershipReportSchema },
 });
 
 export type AgentMethods = typeof agentMethods;

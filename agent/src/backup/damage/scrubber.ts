@@ -42,7 +42,7 @@ export class Scrubber {
   private uncollectedBytes = 0;
 
   constructor(
-    private readonly host: Pick<AgentHost, 'files' | 'clock' | 'paths' | 'log' | 'database'>,
+    private readonly host: Pick<AgentHost, 'files' | 'clock' | 'paths' | 'log' | 'database' | 'store'>,
     private readonly snapshots: Pick<Snapshots, 'store'>,
     private readonly archiver: Pick<Archiver, 'whileStopped' | 'onLoss'>,
   ) {
@@ -52,7 +52,9 @@ export class Scrubber {
 
   start(): void {
     this.loop.start(this.host.clock, {
-      iterate: () => this.poll(),
+      iterate: async () => {
+        if ((await this.host.store.retirement()) === undefined) await this.poll();
+      },
       delayMs: () => pollMs,
       onError: (error) => {
         if (!this.loop.isClosed) this.host.log.error({ err: error }, 'cannot reread the backups');

@@ -25,6 +25,7 @@ import type {
 import { snapshotFacts } from '../../backup/snapshots/requirements.js';
 import { type AgentHost, etcdAccount } from '../../host/agent-host.js';
 import { readOptionalText } from '../../host/read-optional-text.js';
+import { retiredMember } from '../../host/state/retirement.js';
 import { etcdBinaryPath, inspectActiveBinary } from '../../member/binary/etcd-binary.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
 import { classifyDataDir } from '../../member/data/data-dir.js';
@@ -78,7 +79,9 @@ export class Preflight {
       this.listen(params.client, params.nonce, etcdRuns),
       this.listen(params.peer, params.nonce, etcdRuns),
     ]);
-    const dataDir = await classifyDataDir(files, params, { record, spec });
+    const retirement = await store.retirement();
+    const owner = retirement === undefined ? spec : retiredMember(retirement);
+    const dataDir = await classifyDataDir(files, params, { record, spec: owner });
     // The disk check writes a temporary file. If the data directory might not belong to this agent, write the file to
     // the parent directory instead.
     const mayWrite = dataDir.kind !== 'foreign' && dataDir.kind !== 'unknown';

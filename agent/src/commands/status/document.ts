@@ -1,6 +1,7 @@
 /** Builds the output of `etcd-agent status -o json`, from which the table is rendered too. */
 import { classifyExpiry, type ExpiryStatus } from '@etcd-agent/pki';
 import { certificateUse } from '@etcd-agent/protocol';
+import { addAgainAdvice } from '../../host/state/retirement.js';
 import { etcdctlCommand } from './etcdctl-command.js';
 import type { StatusFacts } from './facts.js';
 import { type ClusterHealth, clusterHealth, type MemberHealth, memberHealth } from './health.js';
@@ -14,7 +15,8 @@ interface CertificateExpiry {
 }
 
 export function statusDocument(facts: StatusFacts) {
-  const { identity, token, spec, probes, activity, etcdctl } = facts;
+  const { identity, token, spec, retirement, probes, activity, etcdctl } = facts;
+  const dataDir = (spec ?? retirement?.spec)?.etcd.dataDir;
   const cluster = probes.length === 0 ? null : clusterHealth(probes);
   const certificates = certificateExpiry(facts);
   const [reason, ...remedy] = (facts.startBlocked ?? '').split('\n').filter((line) => line.trim() !== '');
@@ -29,7 +31,11 @@ export function statusDocument(facts: StatusFacts) {
       spec === undefined
         ? null
         : { generation: spec.generation, memberId: spec.memberId, clusterId: spec.cluster.clusterId },
-    dataDir: spec === undefined ? null : { path: spec.etcd.dataDir, state: facts.dataDir?.kind ?? 'unknown' },
+    retired:
+      retirement === undefined
+        ? null
+        : { at: retirement.at, by: retirement.by, clusterId: retirement.spec.cluster.clusterId },
+    dataDir: dataDir === undefined ? null : { path: dataDir, state: facts.dataDir?.kind ?? 'unknown' },
     stateDir: facts.stateDir,
     service: facts.service,
     startBlocked: reason === undefined ? null : { reason, remedy },
@@ -96,10 +102,11 @@ function localSteps(facts: StatusFacts): string[] {
 }
 
 function coordinatorSteps(
-  { identity, agentPid, activity, startBlocked }: StatusFacts,
+  { identity, agentPid, activity, startBlocked, retirement }: StatusFacts,
   cluster: ClusterHealth | null,
   certificates: readonly CertificateExpiry[],
 ): string[] {
+  if (retirement !== undefined) return [addAgainAdvice];
   const isWaiting =
     agentPid !== undefined && (Boolean(activity?.waiting.length) || startBlocked !== undefined);
   const expiring = certificates.filter(({ status }) => status !== 'good');

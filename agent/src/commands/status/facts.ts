@@ -8,6 +8,7 @@ import type {
   ServiceStateView,
 } from '@etcd-agent/protocol';
 import type { CredentialFiles } from '../../certificates/client-certificate.js';
+import type { Retirement } from '../../host/state/retirement.js';
 import type { StoredIdentity } from '../../host/state/store.js';
 import type { AgentActivity } from '../../reconciler/watchdog/activity-report.js';
 
@@ -20,6 +21,7 @@ export interface StatusFacts {
   readonly identity: Pick<StoredIdentity, 'cluster' | 'node'> | undefined;
   readonly token: Pick<JoinToken, 'node' | 'expiresAt'> | undefined;
   readonly spec: MemberSpec | undefined;
+  readonly retirement?: Retirement | undefined;
   /** Whether this host lacks the member's IP address. False for a DNS name, which only the running agent checks. */
   readonly lacksAddress: boolean;
   readonly dataDir: DataDirView | undefined;

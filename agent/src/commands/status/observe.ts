@@ -46,11 +46,12 @@ export async function observeStatus(
   state: StoredState,
   environment: ConfigSources['environment'],
 ): Promise<StatusFacts> {
-  const { identity, token, spec, dataDir } = state;
+  const { identity, token, spec, retirement, dataDir } = state;
   const files = linuxFiles;
   const paths = agentPaths(config);
   const host: Host = { config, files, paths, services: { kind: serviceManagerOf(config) } };
-  const credentials = await clientCredentials(host).catch(() => undefined);
+  // A retired node's certificates are revoked, so it neither queries etcd nor needs a renewal.
+  const credentials = retirement ? undefined : await clientCredentials(host).catch(() => undefined);
   const [service, probes, certificates, activity, startBlocked, isUnverified, etcdctl] = await Promise.all([
     observeService(host),
     credentials && queryMembers(host, spec, credentials),
@@ -71,11 +72,12 @@ export async function observeStatus(
     identity,
     token,
     spec,
+    retirement,
     lacksAddress: spec !== undefined && !hasLocalAddress(spec, addresses),
     dataDir,
     service,
     probes: probes ?? [],
-    certificates,
+    certificates: retirement ? [] : certificates,
     activity: activity?.pid === agentPid ? activity : undefined,
     startBlocked,
     isUnverified,

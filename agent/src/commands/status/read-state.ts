@@ -4,6 +4,7 @@ import type { DataDirView, JoinToken, MemberSpec } from '@etcd-agent/protocol';
 import { type AgentConfig, agentPaths } from '../../host/config.js';
 import { HealStore } from '../../host/state/heal-store.js';
 import { hasLostSpec } from '../../host/state/lost-spec.js';
+import { type Retirement, retiredMember } from '../../host/state/retirement.js';
 import { StateError } from '../../host/state/state-file.js';
 import { AgentStore, type StoredIdentity } from '../../host/state/store.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
@@ -15,6 +16,7 @@ export interface StoredState {
   readonly identity: StoredIdentity | undefined;
   readonly token: JoinToken | undefined;
   readonly spec: MemberSpec | undefined;
+  readonly retirement: Retirement | undefined;
   readonly isSpecLost: boolean;
   readonly dataDir: DataDirView | undefined;
   /** One error for each file that is damaged or unreadable. */
@@ -43,16 +45,17 @@ export async function readState(config: AgentConfig): Promise<StoredState> {
   const record = await orUndefined(store.dataDirRecord());
   for (const error of await checkStateFiles({ files: linuxFiles, paths })) errors.set(error.path, error);
   const effective = await orUndefined(effectiveSpec({ store, heal }));
+  const retirement = await orUndefined(store.retirement());
+  const owner = retirement === undefined ? effective : retiredMember(retirement);
   return {
     agentPid: holder?.pid,
     identity,
     token,
     spec: effective ?? stored,
-    isSpecLost: (await orUndefined(hasLostSpec({ store }))) ?? false,
+    retirement,
+    isSpecLost: retirement === undefined && (await orUndefined(hasLostSpec({ store }))) === true,
     // Without the current member ID, the WAL of a repaired member would be reported as foreign.
-    dataDir:
-      effective &&
-      (await orUndefined(classifyDataDir(linuxFiles, effective.etcd, { record, spec: effective }))),
+    dataDir: owner && (await orUndefined(classifyDataDir(linuxFiles, owner.etcd, { record, spec: owner }))),
     errors: [...errors.values()],
   };
 }

@@ -1,4 +1,5 @@
 /** Renders `etcd-agent status` for a terminal. Rows about problems appear only if there is one. */
+import { retirementText } from '../../host/state/retirement.js';
 import type { StatusDocument } from './document.js';
 import type { ClusterHealth, MemberHealth } from './health.js';
 
@@ -12,6 +13,7 @@ export function statusTable(document: StatusDocument): string {
       'identity',
       [identity === null ? 'none (join token required)' : `${identity.node} of ${identity.cluster}`],
     ],
+    ['retired', document.retired === null ? [] : [retirementText(document.retired)]],
     ['problem', document.problems],
     ['etcd', serviceLines(document)],
     [
@@ -21,7 +23,7 @@ export function statusTable(document: StatusDocument): string {
     ['member', member === null ? [] : [memberText(member)]],
     ['cluster', cluster === null ? [] : clusterLines(cluster)],
     ['healing', healingLines(document)],
-    ['waiting for', waitingLines(document)],
+    ['waiting for', document.retired === null ? waitingLines(document) : []],
     ['certificates', certificateLines(document)],
     [
       'join token',

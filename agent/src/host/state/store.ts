@@ -3,6 +3,7 @@
  * directory. Writes are atomic and durable, and reads are validated.
  */
 
+import { join } from 'node:path';
 import { isIntactCaBundle, isIntactChain, isKeyPair, isPrivateKey } from '@etcd-agent/pki';
 import type { Files } from '@etcd-agent/platform';
 import {
@@ -19,6 +20,7 @@ import type { AgentPaths } from '../config.js';
 import { memoizeByText } from '../memoize-by-text.js';
 import { readOptionalText } from '../read-optional-text.js';
 import { revokeBootPermit } from './boot-permit.js';
+import { type Retirement, retirementSchema } from './retirement.js';
 import { CachedStateFile, StateError, StateFile } from './state-file.js';
 
 const identitySchema = z.strictObject({
@@ -81,6 +83,7 @@ export class AgentStore {
   private readonly identityFile: StateFile<StoredIdentity>;
   private readonly enrolmentFile: StateFile<PendingEnrolment>;
   private readonly specFile: CachedStateFile<MemberSpec>;
+  private readonly retirementFile: CachedStateFile<Retirement>;
   private readonly trialFile: CachedStateFile<ConfigTrial>;
   private readonly dataDirFile: CachedStateFile<DataDirRecord>;
 
@@ -104,6 +107,11 @@ export class AgentStore {
       schema: memberSpecSchema,
       onDamage,
       afterLoss: 'then run coordinator apply -f FILE; if this agent was downgraded, upgrade it instead',
+    });
+    // Without this file, the node counts as having lost its spec, and starts nothing either.
+    this.retirementFile = new CachedStateFile(files, join(paths.stateDir, 'retirement.json'), {
+      schema: retirementSchema,
+      onDamage: 'absent',
     });
     this.trialFile = new CachedStateFile(files, paths.trial, {
       schema: configTrialSchema,
@@ -182,6 +190,17 @@ export class AgentStore {
     if (isReplaced || spec.hold !== undefined || spec.unwanted.includes(spec.node))
       await revokeBootPermit(this.files, this.paths);
     await this.specFile.save(spec);
+    if ((await this.retirementFile.read()) !== undefined) await this.retirementFile.save(undefined);
+  }
+
+  /** Returns undefined unless this node is retired. If a power cut has left both files, the spec counts. */
+  async retirement(): Promise<Retirement | undefined> {
+    return (await this.spec()) === undefined ? this.retirementFile.read() : undefined;
+  }
+
+  async retire(retirement: Retirement): Promise<void> {
+    await this.retirementFile.save(retirement);
+    await this.specFile.save(undefined);
   }
 
   /**

@@ -9,6 +9,7 @@ import { beforeEach, expect, it } from 'vitest';
 import { journal } from '../../heal/plan/testdata/observed-states.js';
 import { partialUploadPath } from '../../host/file-upload.js';
 import { Mutex } from '../../host/mutex.js';
+import { recordDataDir } from '../data/data-dir.js';
 import { FakeNode, readFile, restoreHold, writeFile } from '../testing/fake-node.js';
 import { selectEtcdBinary } from './activate-binary.js';
 import { Installer } from './installer.js';
@@ -136,4 +137,12 @@ it('installing the same file again restores a deleted binary', async () => {
   rmSync(at('current/etcd'));
   await installer.file(await upload());
   expect(node.activeBinary).toBe(script);
+});
+
+it("a retired node's data does not block an installation", async () => {
+  const { spec, host } = node;
+  node.writeData();
+  await recordDataDir(host, spec, 'begun');
+  await host.store.retire({ at: host.clock.now().toISOString(), by: 'ann', memberId: spec.memberId, spec });
+  expect(await installer.file(await upload())).toMatchObject({ version: '3.6.5', changed: true });
 });

@@ -175,6 +175,8 @@ async function installBlocker(host: AgentHost): Promise<string | undefined> {
   const { kind } = await services.observe();
   if (kind === 'active' || kind === 'activating' || kind === 'deactivating' || kind === 'restarting')
     return 'etcd is running on this host';
+  // A retired node's data is moved aside before it joins again.
+  if ((await store.retirement()) !== undefined) return undefined;
   if ((await heal.journal()) !== undefined) return 'the member on this host is being repaired';
   const [record, spec] = await Promise.all([store.dataDirRecord(), effectiveSpec(host)]);
   if (record?.stage === 'begun') return `${record.path} is a member's data directory`;

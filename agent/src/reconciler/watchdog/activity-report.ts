@@ -47,6 +47,7 @@ export class ActivityReport {
   private certificates: NodeObservation['certificates'] = [];
   private certificatesAtMs = Number.NEGATIVE_INFINITY;
   private isSpecLost = false;
+  private retirement: StatusLineFacts['retirement'];
   private written = '';
 
   constructor(
@@ -74,6 +75,7 @@ export class ActivityReport {
       assessment,
       waiting: this.loops.waiting(),
       expired: this.expired(),
+      retirement: this.retirement,
       isSpecLost: this.isSpecLost && assessment === undefined,
     });
   }
@@ -94,6 +96,7 @@ export class ActivityReport {
       this.certificatesAtMs = nowMs;
       this.certificates = await certificateViews(host).catch(() => this.certificates);
     }
+    this.retirement = await host.store.retirement();
     this.isSpecLost = !isConfigured && (await hasLostSpec(host));
     const text = JSON.stringify(this.activity());
     if (text === this.written) return;

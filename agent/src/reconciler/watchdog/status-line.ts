@@ -5,6 +5,7 @@
 import type { MemberSpec, WaitReason } from '@etcd-agent/protocol';
 import type { HealAssessment } from '../../heal/assessment.js';
 import { lostSpecText } from '../../host/state/lost-spec.js';
+import { addAgainAdvice, type Retirement, retirementText } from '../../host/state/retirement.js';
 import type { StoredIdentity } from '../../host/state/store.js';
 
 export interface StatusLineFacts {
@@ -19,6 +20,7 @@ export interface StatusLineFacts {
   /** The names of the expired certificates that this node uses. */
   readonly expired: readonly string[];
   readonly isSpecLost: boolean;
+  readonly retirement?: Pick<Retirement, 'at' | 'by'> | undefined;
 }
 
 /** The healing loop results from which the status line is built. */
@@ -30,10 +32,13 @@ export interface StatusLineInputs {
   readonly plan: Pick<HealAssessment['plan'], 'decision' | 'waiting'>;
 }
 
-export function statusLine({ identity, assessment, waiting, expired, isSpecLost }: StatusLineFacts): string {
+export function statusLine(facts: StatusLineFacts): string {
+  const { identity, assessment, waiting, expired, isSpecLost, retirement } = facts;
   if (identity === undefined)
     return 'not enrolled yet: waiting for a join token and a connection from the coordinator';
   const nodeLabel = `${identity.node} of ${identity.cluster}`;
+  if (retirement !== undefined)
+    return `${nodeLabel}: retired: ${retirementText(retirement)}; ${addAgainAdvice}`;
   if (isSpecLost) return `${nodeLabel}: ${lostSpecText}; run coordinator apply -f FILE`;
   if (assessment === undefined)
     return `${nodeLabel}: waiting for a coordinator to start or resume the bootstrap`;

@@ -26,6 +26,8 @@ function metricsNode() {
     identity: testIdentity,
     now: new Date(),
     hasSpec: true,
+    isRetired: false,
+    body: '',
     revokedOnPeer: [] as string[],
     crlPath: join(node.paths.certificatesDir, 'etcd.crl'),
   };
@@ -38,7 +40,10 @@ function metricsNode() {
   const host = {
     ...node.host,
     clock: { ...node.host.clock, now: () => facts.now },
-    store: { spec: async () => (facts.hasSpec ? node.spec : undefined) },
+    store: {
+      retirement: async () => (facts.isRetired ? {} : undefined),
+      spec: async () => (facts.hasSpec ? node.spec : undefined),
+    },
     peers: { monitoring },
   };
   const spy = vi.spyOn(collector, 'openMetricsCollector').mockReturnValue({
@@ -56,7 +61,12 @@ function metricsNode() {
     return new Promise<ServerResponse | undefined>((resolve) => {
       const request = Object.assign(new IncomingMessage(socket), { method });
       const response = new ServerResponse(request);
-      Object.assign(response, { end: () => resolve(response) });
+      Object.assign(response, {
+        end(body: string) {
+          facts.body = body;
+          resolve(response);
+        },
+      });
       const arrival = { path, remoteAddress: '127.0.0.1', verified: { kind: 'yes' } as const, certificate };
       if (!endpoint.handle(arrival, request, response)) resolve(undefined);
     });
@@ -148,4 +158,13 @@ test('finished scrapes do not accumulate listeners on their connection', async (
   const listeners = socket.listenerCount('close');
   (await scrape({ socket }))?.emit('close');
   expect(socket.listenerCount('close')).toBe(listeners);
+});
+
+test('a retired node reports only that no member is expected, and still enforces its revocations', async () => {
+  const { facts, status } = metricsNode();
+  Object.assign(facts, { hasSpec: false, isRetired: true });
+  expect([await status(), facts.body.match(/^\w.*/gm)]).toEqual([200, ['etcd_agent_member_expected 0']]);
+  expect([await status({ path: '/metrics/etcd' }), facts.body.trim()]).toEqual([200, '']);
+  writeFile(facts.crlPath, crl);
+  expect(await status()).toBe(403);
 });

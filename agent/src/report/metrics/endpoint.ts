@@ -15,6 +15,8 @@ import { EtcdMetricsRelay, sendTextResponse } from './relay.js';
 const requestsMax = 8;
 /** Further scrapers get a connection per request, which leaves the listener's other connections for RPC. */
 const keptConnectionsMax = 16;
+/** A retired node stays a Prometheus target until the operator updates the targets. This keeps the alert rules quiet. */
+const retiredMetrics = '# TYPE etcd_agent_member_expected gauge\netcd_agent_member_expected 0';
 
 export class MetricsEndpoint {
   /** Returns the serial numbers in this node's client revocation list, or undefined if it has never been readable. */
@@ -58,7 +60,7 @@ export class MetricsEndpoint {
     request: IncomingMessage,
     response: ServerResponse,
   ) {
-    const { clock, log } = this.sources.host;
+    const { clock, log, store } = this.sources.host;
     const refuse = (status: number, reason: string) => {
       log.warn({ remoteAddress: withoutIpv4Prefix(arrival.remoteAddress), path, reason }, 'scrape rejected');
       sendTextResponse(response.setHeader('connection', 'close'), status, reason);
@@ -72,6 +74,8 @@ export class MetricsEndpoint {
     if (request.method !== 'GET') return refuse(405, 'only GET is allowed');
     if (request.socket.destroyed) return;
     if (!this.admit(path, request.socket, response)) return refuse(429, 'too many scrapes are in progress');
+    if ((await store.retirement()) !== undefined)
+      return sendTextResponse(response, 200, path === metricsPaths.agent ? retiredMetrics : '');
 
     this.collector ??= import('./collector.js').then(({ openMetricsCollector }) =>
       openMetricsCollector(this.sources),
@@ -92,8 +96,9 @@ export class MetricsEndpoint {
   }
 
   private async isRevoked(serial: string): Promise<boolean | undefined> {
+    const { store } = this.sources.host;
     // A newly enrolled node has not received the revocation lists yet.
-    if ((await this.sources.host.store.spec()) === undefined) return undefined;
+    if ((await store.spec()) === undefined && (await store.retirement()) === undefined) return undefined;
     const [own] = await Promise.all([this.revoked(), this.peers.start()]);
     return this.peers.isRevoked(serial) || own?.has(serial);
   }

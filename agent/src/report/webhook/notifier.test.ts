@@ -49,6 +49,7 @@ function setUp(node = 'a', cluster = new Map<string, { query(): PeerDeliveries }
     findings: none,
     isDiskFull: false,
     isIsolated: false,
+    isRetired: false,
     asked: 0,
     respond: (_job: WebhookDeliveryJob): WebhookDeliveryResult | 'hang' => ({ kind: 'delivered' }),
     attempts: 0,
@@ -81,6 +82,13 @@ function setUp(node = 'a', cluster = new Map<string, { query(): PeerDeliveries }
       return notifier;
     },
   };
+  const spec = () => ({
+    node,
+    cluster: { name: 'prod' },
+    webhook: world.webhook,
+    agents: [...cluster.keys()].map((name) => ({ name })),
+    unwanted: [],
+  });
   const host = {
     files: {
       ...linuxFiles,
@@ -89,13 +97,8 @@ function setUp(node = 'a', cluster = new Map<string, { query(): PeerDeliveries }
     },
     paths: { stateDir, keysDir },
     store: {
-      spec: async () => ({
-        node,
-        cluster: { name: 'prod' },
-        webhook: world.webhook,
-        agents: [...cluster.keys()].map((name) => ({ name })),
-        unwanted: [],
-      }),
+      spec: async () => (world.isRetired ? undefined : spec()),
+      retirement: async () => (world.isRetired ? { spec: spec() } : undefined),
       identity: async () => ({}),
     },
     peers: {
@@ -277,5 +280,22 @@ test.each(['sees its end', 'dies'])(
     if (how === 'dies') worlds[1].isIsolated = true;
     await show(none, how === 'dies' ? [0] : [0, 1]);
     expect(delivered().slice(2)).toEqual([outage[1]]);
+  },
+);
+
+test.each([false, true])(
+  'a retired node resolves its alerts, then deletes the webhook URL (agent restart: %s)',
+  async (restarts) => {
+    const world = setUp();
+    world.findings = lost;
+    const notifier = await world.start(config);
+    await until(async () =>
+      expect(await notifier.status()).toMatchObject({ queued: 0, firing: ['prod/quorumLost'] }),
+    );
+    if (restarts) await notifier.close();
+    world.isRetired = true;
+    await (restarts ? world.start() : notifier.configure());
+    await until(() => expect(world.files.map(existsSync)).toEqual([false, false]));
+    expect(world.delivered).toEqual(['firing prod/quorumLost', 'resolved prod/quorumLost']);
   },
 );

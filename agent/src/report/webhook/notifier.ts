@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import {
   Fault,
   type MemberSpec,
+  problemTypes,
   serializeWebhookConfig,
   type WebhookConfig,
   type WebhookDeliveryResult,
@@ -26,6 +27,9 @@ import type { ProblemChecks } from './plan/problems.js';
 const checkMsMax = 5_000;
 const checksPerDelay = 4;
 const peerResponseMsMax = 5_000;
+const noProblems = Object.fromEntries<ProblemChecks[keyof ProblemChecks]>(
+  problemTypes.map((type) => [type, []]),
+) as ProblemChecks;
 
 export type NotifierHost = Pick<AgentHost, 'files' | 'paths' | 'store' | 'heal' | 'clock' | 'log' | 'peers'>;
 
@@ -72,7 +76,7 @@ export class WebhookNotifier {
   configure(given?: WebhookConfig): Promise<void> {
     return this.changes.run(async () => {
       if (this.isClosed) return;
-      const spec = await this.host.store.spec();
+      const spec = await this.spec();
       if (spec?.webhook === undefined) {
         await this.stop();
         await this.configFile.save(undefined);
@@ -131,6 +135,15 @@ export class WebhookNotifier {
       throw new Fault('refused', 'this agent has not received the webhook URL', 'coordinator apply -f FILE');
     const notice = webhookTestNotice(session.sender, this.host.clock.now().getTime());
     return session.outbox.sendNow(notice, config, session.stop.signal);
+  }
+
+  /** A retired node keeps its webhook until it has resolved the problems that it reported. */
+  private async spec(): Promise<MemberSpec | undefined> {
+    const { store } = this.host;
+    const spec = await store.spec();
+    if (spec !== undefined) return spec;
+    const { firing = [], queue = [] } = this.session?.outbox.state ?? (await this.stateFile.read()) ?? {};
+    return firing.length + queue.length > 0 ? (await store.retirement())?.spec : undefined;
   }
 
   private async start(spec: MemberSpec): Promise<Session> {
@@ -192,18 +205,24 @@ export class WebhookNotifier {
   /** Queues the notices that are due, and returns the time until the next check. */
   private async check(outbox: WebhookOutbox, signal: AbortSignal): Promise<number> {
     const { store, heal, clock } = this.host;
-    const spec = await store.spec();
+    const spec = await this.spec();
     if (spec?.webhook === undefined) {
-      // `adopt undo` deletes the spec without sending a new one.
+      // `adopt undo` and a retirement remove the spec without sending a new one.
       this.refresh();
       return checkMsMax;
     }
     const cluster = spec.cluster.name;
     const { delayMs } = spec.webhook;
     const { history } = await heal.read();
-    const findings = await this.parts.findings();
+    const isRetired = (await store.spec()) === undefined;
+    const findings = isRetired ? noProblems : await this.parts.findings();
     const before = { firing: outbox.state.firing, changedAtMs: this.changedAtMs };
-    const moment = { cluster, delayMs, nowMs: clock.monotonicMs(), wallMs: clock.now().getTime() };
+    const moment = {
+      cluster,
+      delayMs: isRetired ? 0 : delayMs,
+      nowMs: clock.monotonicMs(),
+      wallMs: clock.now().getTime(),
+    };
     // The last agent that sees a problem resolves it. Each publishes the end before it asks, so two cannot both wait.
     this.clearedKeys = planNotices(before, findings, moment)
       .notices.filter(({ status, node }) => status === 'resolved' && node !== spec.node)

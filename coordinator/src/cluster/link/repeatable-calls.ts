@@ -86,6 +86,7 @@ const rules: { readonly [M in keyof AgentMethods]: Rule<M> } = {
   'member.replace': unsafeUnlessDryRun,
   'node.dependents': 'readOnly',
   'node.observe': 'readOnly',
+  'node.retire': 'idempotent',
   'operation.look': 'readOnly',
   'operation.place': 'idempotent',
   'operation.putBack': 'idempotent',

@@ -24,3 +24,10 @@ test('bootstrap --reset is suggested only while the bootstrap is unfinished', ()
   expect(adviceFor(previous)).toContain('bootstrap --reset');
   expect(adviceFor(previous, { completedAt: '2026-01-01T00:00:00Z' })).toMatch(/explain n0$/);
 });
+
+test('data from before a restore is accepted only on a node that is added again', () => {
+  const restored = { previous: [{ bootstrapId: 'previous' }] };
+  expect(adviceFor(previous, { ...restored, replaces: [{ node: 'n0' }] })).toBeUndefined();
+  expect(adviceFor(previous, { ...restored, replaces: [{ node: 'n1' }] })).toBeDefined();
+  expect(adviceFor(previous, { replaces: [{ node: 'n0' }] })).toBeDefined();
+});

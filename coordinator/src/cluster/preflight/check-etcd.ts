@@ -271,7 +271,10 @@ export function checkDataDir(
       );
     case 'ours': {
       const same = expected !== undefined && found.bootstrapId === expected.bootstrapId;
-      if (same)
+      // A node that retired before a restore moves its data aside when it is added again.
+      const isJoining = expected?.replaces?.some(({ node }) => node === nodeAddress.name);
+      const isPrevious = expected?.previous?.some(({ bootstrapId }) => bootstrapId === found.bootstrapId);
+      if (same || (isJoining && isPrevious))
         return preflightFinding(nodeAddress, check, 'ok', `${nodeAddress.dataDir} belongs to this cluster`);
       return preflightFinding(
         nodeAddress,

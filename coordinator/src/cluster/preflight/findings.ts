@@ -77,6 +77,10 @@ export interface PreflightExpectation {
   readonly completedAt?: string | undefined;
   /** An unfinished restore or recovery, with the command that resumes it. */
   readonly underWay?: { readonly command: string } | undefined;
+  /** The nodes that are waiting to join. */
+  readonly replaces?: readonly { readonly node: string }[];
+  /** The cluster's incarnations before each restore. */
+  readonly previous?: readonly { readonly bootstrapId: string }[] | undefined;
 }
 
 export function preflightFinding(

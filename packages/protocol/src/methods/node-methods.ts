@@ -63,6 +63,15 @@ export const nodeMethods = defineMethods({
     params: z.strictObject({}),
     result: z.strictObject({ units: z.array(dependentUnitViewSchema) }),
   },
+  /**
+   * Stops and disables etcd on a node that has left the topology, and sets its spec aside until it receives one again.
+   * Refused if the agent's spec is newer than `generation`. Idempotent.
+   */
+  'node.retire': {
+    roles: ['coordinator'],
+    params: z.strictObject({ generation: z.int().min(1) }),
+    result: z.strictObject({}),
+  },
   /** Stores the etcd user and password with which the agent logs in if etcd denies a call. Null removes them. */
   'login.set': { roles: ['coordinator'], params: etcdLoginSchema, result: z.strictObject({}) },
   /** Returns the stored login, so that a coordinator can recover its own copy. */

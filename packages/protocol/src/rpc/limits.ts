@@ -60,8 +60,8 @@ export const subprotocols = {
   enrolment: 'etcd-agent.enrolment.v1',
 } as const;
 
-/** URL paths of the agent listener's two endpoints. */
-export const linkPaths = { link: '/link', enrolment: '/enrolment' } as const;
+/** URL paths of the agent listener's endpoints. */
+export const linkPaths = { link: '/link', enrolment: '/enrolment', membership: '/membership' } as const;
 
 /** URL paths of the Prometheus metrics, which only a `monitor` certificate can read. */
 export const metricsPaths = { agent: '/metrics', etcd: '/metrics/etcd' } as const;

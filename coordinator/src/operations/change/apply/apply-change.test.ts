@@ -262,3 +262,38 @@ it('listing a leaving node again cancels its removal', async () => {
   await removeLeavingMembers(cluster.context, unaudited);
   expect(cluster.history).toEqual([]);
 });
+
+describe('retirement', () => {
+  const retired = () => cluster.nodes.filter(({ isRetired }) => isRetired).map(({ name }) => name);
+
+  it('only the removed node retires', async () => {
+    await apply(withoutN2, { remove: ['n2'] });
+    expect(retired()).toEqual(['n2']);
+  });
+
+  it('a replaced node does not retire while it is still a member', async () => {
+    await apply(threeNodeTopology.replace('name: n2', 'name: n3').replace('10.0.0.12', '10.0.0.13'), {
+      remove: ['n2'],
+    });
+    expect(retired()).toEqual([]);
+  });
+
+  it.each([
+    [{ level: 12 }, 'n2 is too old to retire'],
+    [{ isAgentUp: false }, 'n2 was not notified'],
+  ])(
+    'a node that misses its removal causes a warning, and retires before it is added again: %o',
+    async (change, warning) => {
+      const node = cluster.node('n2');
+      const { level } = node;
+      const show = vi.spyOn(cluster.context.terminal, 'show');
+      node.set(change);
+      await apply(withoutN2, { remove: ['n2'] });
+      expect(show).toHaveBeenCalledWith(expect.stringContaining(warning));
+      expect(retired()).toEqual([]);
+      node.set({ level, isAgentUp: true });
+      await apply(threeNodeTopology);
+      expect(retired()).toEqual(['n2']);
+    },
+  );
+});

@@ -37,6 +37,7 @@ import { requireCertificatesAccepted } from '../../security/certificates/rehears
 import { removeMembers } from '../members/remove-change.js';
 import { dropPreviousCas } from './harden-certificates.js';
 import type { LiveApplyPlan } from './plan/apply-facts.js';
+import { retireNodes } from './retire-nodes.js';
 import { recordCertificatesBeforeRemoval, revokeRemovedNodes } from './revoke-removed-nodes.js';
 
 /** Longer than the minute for which an agent waits for its peers before it starts etcd. */
@@ -152,6 +153,15 @@ export async function commitTopology(
   const departing = (record.leaving ?? []).filter(
     (node) => !leaving.includes(node) && !targets.some(({ name }) => name === node),
   );
+  // Only the old topology has the addresses of the removed nodes, so a rerun could not notify them later.
+  const removed = before.nodeAddresses.filter(
+    ({ name }) => !kept.includes(name) && !targets.some((target) => target.name === name),
+  );
+  for (const warning of await retireNodes(before, removed, record.generation, connections))
+    terminal.show(warning);
+  // A node that is added again may have missed its removal. If it is unreachable, `bootstrap` reports that.
+  const added = targets.filter(({ name }) => !before.nodeAddresses.some((node) => node.name === name));
+  await retireNodes(before, added, record.generation, connections);
   // Before saving the topology, save a cluster record that lists both the old and the new nodes. That record is valid
   // with either topology, so the command can safely be interrupted between the two writes.
   const both = {

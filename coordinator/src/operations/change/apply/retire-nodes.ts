@@ -1,0 +1,48 @@
+/** Notifies the agents of nodes that are no longer members, so that they stop etcd and leave the cluster alone. */
+import { hasCapability } from '@etcd-agent/protocol';
+import { agentFeatureLevel, queryAgents, withAgents } from '../../../cluster/agents/query-agents.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
+import { enrolledNodes } from '../../../cluster/link/node-records.js';
+import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import type { NodeAddress } from '../../../store/topology/node-addresses.js';
+
+/** Returns a warning for each node that has not retired. That is no error, because its host may be gone for good. */
+export async function retireNodes(
+  cluster: Cluster,
+  nodes: readonly NodeAddress[],
+  generation: number,
+  connections: AgentConnections,
+): Promise<string[]> {
+  const enrolled = await enrolledNodes(
+    cluster.state,
+    nodes.map(({ name }) => name),
+  );
+  if (enrolled.size === 0) return [];
+  const links = connections.links.filter(({ nodeAddress }) => enrolled.has(nodeAddress.name));
+  const failures = connections.failures.filter(({ nodeAddress }) => enrolled.has(nodeAddress.name));
+  const dialled = [...links, ...failures].map(({ nodeAddress }) => nodeAddress.name);
+  const others = nodes.filter(({ name }) => enrolled.has(name) && !dialled.includes(name));
+  const { responded, unreachable } = await withAgents(cluster, others, (more) =>
+    queryAgents(
+      { links: [...links, ...more.links], failures: [...failures, ...more.failures] },
+      async (link) => {
+        if (!hasCapability(await agentFeatureLevel(link), 'retirement')) return 'tooOld';
+        await link.call('node.retire', { generation });
+        return 'retired';
+      },
+    ),
+  );
+  const disable = 'systemctl disable --now etcd-agent etcd';
+  return [
+    ...responded
+      .filter(({ value }) => value === 'tooOld')
+      .map(
+        ({ nodeAddress: { name } }) =>
+          `warning: the agent on ${name} is too old to retire; run there: ${disable}`,
+      ),
+    ...unreachable.map(
+      ({ nodeAddress: { name }, failure }) =>
+        `warning: ${name} was not notified of its removal (${failure.parts.what}); if the host returns and etcd-agent status does not show it as retired, run there: ${disable}`,
+    ),
+  ];
+}
