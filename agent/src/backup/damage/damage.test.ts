@@ -176,9 +176,17 @@ test('an unknown verdict marks nothing, and an altered file counts again once it
   const snapshot = await addSnapshot();
   flipBit(store.pathOf(snapshot));
   verdict = { kind: 'damaged', reason: 'page 3' };
-  expect(await snapshots.check(snapshot.sha256)).toMatchObject({ kind: 'altered' });
+  expect(await snapshots.check(snapshot.sha256)).toMatchObject({ defect: { kind: 'altered' } });
   flipBit(store.pathOf(snapshot));
   verdict = { kind: 'unknown', reason: 'timed out' };
-  expect(await snapshots.check(snapshot.sha256)).toBeUndefined();
+  expect(await snapshots.check(snapshot.sha256)).toEqual({ defect: null, warnings: [] });
   expect(await store.list()).toEqual([snapshot]);
+});
+
+test('a warning marks nothing, and every later check of the snapshot repeats it', async () => {
+  const { sha256 } = await addSnapshot();
+  const warnings = ['revision 7 is missing'];
+  verdict = { kind: 'sound', warnings };
+  await agent.snapshots.check(sha256);
+  expect(await agent.snapshots.check(sha256)).toEqual({ defect: null, warnings });
 });

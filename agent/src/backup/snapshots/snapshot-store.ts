@@ -187,7 +187,7 @@ export class SnapshotStore {
     if (known?.kind === 'altered' && (await this.isIntact(snapshot))) await this.marks.remove(path);
     else if (known !== undefined || this.marks.checked.has(path)) return known;
     const verdict = await database.check(path);
-    if (verdict.kind === 'sound') this.marks.checked.add(path);
+    if (verdict.kind === 'sound') this.marks.checked.set(path, verdict.warnings);
     // Damage to this file alone must not discredit the copy in the bucket.
     if (verdict.kind === 'damaged' && (await this.isIntact(snapshot)))
       await this.markDefective(snapshot, verdict);

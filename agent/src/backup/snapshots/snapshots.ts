@@ -168,9 +168,11 @@ export class Snapshots {
   }
 
   /** See `snapshot.check`. */
-  async check(sha256: string): Promise<SnapshotDefect | undefined> {
+  async check(sha256: string): Promise<{ defect: SnapshotDefect | null; warnings: string[] }> {
     const store = await this.store();
-    return store.check(await store.require(sha256), this.host.database);
+    const snapshot = await store.require(sha256);
+    const defect = (await store.check(snapshot, this.host.database)) ?? null;
+    return { defect, warnings: [...(this.marks.checked.get(store.pathOf(snapshot)) ?? [])] };
   }
 
   /** See `snapshot.test`. */

@@ -32,9 +32,10 @@ export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
     const defective = await (await snapshots.store()).listDefective();
     return { defects: Object.fromEntries(defective.map(({ name, mark }) => [name, mark])) };
   },
-  'snapshot.check': async ({ sha256 }, { snapshots }) => ({
-    defect: (await snapshots.check(sha256)) ?? null,
-  }),
+  async 'snapshot.check'({ sha256, withWarnings }, { snapshots }) {
+    const { defect, warnings } = await snapshots.check(sha256);
+    return withWarnings ? { defect, warnings } : { defect };
+  },
   'disk.budget': (_params, context) => unlessStalled(context, context.budget.view()),
   'disk.capacity': ({ dataDir, snapshotDir }, { host }) =>
     readDiskCapacity(host.files, dataDir, snapshotDir ?? host.paths.snapshotsDir),

@@ -9,7 +9,7 @@ import { Fault, type SnapshotContent } from '@etcd-agent/protocol';
 import { rerunCommand } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 import type { Progress } from '../../base/progress.js';
-import { findDefectInFile, requireNoDefect } from '../../operations/backup/snapshots/snapshot-defects.js';
+import { checkDatabaseInFile, requireNoDefect } from '../../operations/backup/snapshots/snapshot-defects.js';
 import {
   checkSnapshotFile,
   DamagedSnapshotFailure,
@@ -20,9 +20,11 @@ import { findLocalEtcd } from './local-etcd.js';
 import { refusePackedFile } from './packed-file.js';
 import { withScratchDirectory } from './scratch-directory.js';
 
+type CheckedFile = SnapshotFile & { readonly warnings: readonly string[] };
+
 export type LocalVerification =
-  | { readonly kind: 'tested'; readonly file: SnapshotFile; readonly content: SnapshotContent }
-  | { readonly kind: 'noEtcd'; readonly file: SnapshotFile; readonly failure: Failure };
+  | { readonly kind: 'tested'; readonly file: CheckedFile; readonly content: SnapshotContent }
+  | { readonly kind: 'noEtcd'; readonly file: CheckedFile; readonly failure: Failure };
 
 /** The usual advice names commands that need a state directory. */
 const damagedAdvice =
@@ -51,11 +53,12 @@ export async function verifyLocally(
   return { kind: 'tested', file, content };
 }
 
-async function checkFile(path: string): Promise<SnapshotFile> {
+async function checkFile(path: string): Promise<CheckedFile> {
   try {
     const file = await checkSnapshotFile(path);
-    requireNoDefect(file.path, await findDefectInFile(file.path));
-    return file;
+    const { defect, warnings } = await checkDatabaseInFile(file.path);
+    requireNoDefect(file.path, defect);
+    return { ...file, warnings };
   } catch (error) {
     if (!(error instanceof DamagedSnapshotFailure)) throw error;
     throw new Failure({ ...error.parts, next: damagedAdvice }, { cause: error });

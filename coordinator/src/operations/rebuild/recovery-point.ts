@@ -1,7 +1,6 @@
 /** Finds the data that a rebuild restores, and checks that it can be decrypted. Needs no agent. */
 
 import { formatKey, scanSnapshot } from '@etcd-agent/etcd';
-import { describeDefect } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../base/advice/retry.js';
 import { rerunCommandWithOption } from '../../base/advice/suggested-commands.js';
 import { type CommandContext, silentContext } from '../../base/context.js';
@@ -15,8 +14,9 @@ import {
 import type { PointInTimeRequest } from '../backup/history/failures.js';
 import { concatLogSegments, openBucketSearch } from '../backup/history/replay-from-bucket.js';
 import {
+  checkDatabaseInFile,
   type Defect,
-  findDefectInFile,
+  formatFindings,
   refuseDamagedDatabase,
 } from '../backup/snapshots/snapshot-defects.js';
 import { readSnapshot } from '../backup/snapshots/snapshot-file.js';
@@ -98,10 +98,10 @@ async function verifySnapshot(
   located: LocatedSnapshot,
 ): Promise<string[]> {
   const path = await prefetchSnapshot(context, located);
-  const damage = path === undefined ? undefined : await findDefectInFile(path);
-  const defect = damage ?? located.defect;
+  const findings = path === undefined ? undefined : await checkDatabaseInFile(path);
+  const defect = findings?.defect ?? located.defect;
   refuseDamagedLatest(request, { name: located.name, defect });
-  const warnings = defect === undefined ? [] : [`warning: ${located.name} ${describeDefect(defect)}`];
+  const warnings = formatFindings(located.name, { ...findings, defect });
   if (path === undefined) return warnings;
   const { isKubernetes, stolonKeys } = await context.progress.phase(
     'Find the applications in the snapshot',

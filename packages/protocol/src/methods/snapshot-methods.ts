@@ -45,8 +45,12 @@ export const snapshotMethods = defineMethods({
   /** Checks the database in a stored snapshot, and records any damage. Older agents lack this method. */
   'snapshot.check': {
     roles: ['coordinator'],
-    params: z.strictObject({ sha256: sha256Schema }),
-    result: z.strictObject({ defect: snapshotDefectSchema.nullable() }),
+    params: z.strictObject({ sha256: sha256Schema, withWarnings: z.literal(true).optional() }),
+    result: z.strictObject({
+      defect: snapshotDefectSchema.nullable(),
+      /** Uncertain signs of damage. Sent only on request, because older coordinators reject the field. */
+      warnings: z.array(z.string()).optional(),
+    }),
   },
   /**
    * Starts or resumes a snapshot upload (see `install.begin`). If the host already has the snapshot, `received` equals

@@ -17,8 +17,8 @@ export type FoundDefect = Omit<SnapshotDefect, 'at'> & { readonly at?: string };
 
 /** Methods take the snapshot's path. */
 export class SnapshotMarks {
-  /** The snapshots in which this process has found no structural damage. */
-  readonly checked = new Set<string>();
+  /** The snapshots in which this process has found no structural damage, with the warnings of that check. */
+  readonly checked = new Map<string, readonly string[]>();
   /** Called after a snapshot is marked. */
   onMarked: () => Promise<void> = async () => {};
   /** A full or read-only disk must not make the agent forget a mark. */

@@ -6,15 +6,20 @@ import {
   type SnapshotSourceMember,
   sourceRoleLabels,
 } from '../../../operations/backup/snapshots/plan/pick-source.js';
-import type { MarkedSnapshot } from '../../../operations/backup/snapshots/snapshot-defects.js';
+import type {
+  DatabaseFindings,
+  MarkedSnapshot,
+} from '../../../operations/backup/snapshots/snapshot-defects.js';
 import type { SnapshotFile } from '../../../operations/backup/snapshots/snapshot-file.js';
 import type { ListedSnapshot } from '../../../operations/backup/snapshots/sources/bucket-snapshots.js';
 import { bucketScheme } from '../../../operations/backup/snapshots/sources/plan/snapshot-argument.js';
 import type { SavedSnapshotEntry } from '../../../store/state/saved-snapshots.js';
 import { renderTable } from '../../output/table.js';
 
+type Warnings = Pick<DatabaseFindings, 'warnings'>;
+
 export function savedSnapshotText(
-  taken: SavedSnapshotEntry & { readonly source: SnapshotSourceMember },
+  taken: SavedSnapshotEntry & Warnings & { readonly source: SnapshotSourceMember },
 ): string {
   const { file, revision, keys, bytes, sha256, verified, source } = taken;
   return lines(`saved ${file}`, [
@@ -27,35 +32,51 @@ export function savedSnapshotText(
     ['size', `${formatBytes(bytes)} (${bytes} bytes)`],
     ['sha256', sha256],
     ['verified', verified === null ? 'not yet' : testRestoreText(verified.on, verified.content)],
+    ...warningRows(taken.warnings),
   ]);
 }
 
-export interface VerifiedSnapshot {
+export interface VerifiedSnapshot extends Warnings {
   readonly on: string;
   readonly bytes: number;
   readonly sha256: string;
   readonly content: SnapshotContent;
 }
 
-export function verifiedSnapshotText(name: string, { on, bytes, sha256, content }: VerifiedSnapshot): string {
-  return lines(`${name} is valid`, [
+export function verifiedSnapshotText(
+  name: string,
+  { on, bytes, sha256, content, warnings }: VerifiedSnapshot,
+): string {
+  return lines(`${name} ${warnings.length === 0 ? 'is valid' : 'can be restored, with warnings'}`, [
     ['revision', content.revision],
     ['keys', count(content.keys)],
     ['size', `${formatBytes(bytes)} (${bytes} bytes)`],
     ['sha256', sha256],
     ['hash', `${content.hash} (etcd's hash over all keys and revisions)`],
     ['verified', testRestoreText(on, content)],
+    ...warningRows(warnings),
   ]);
 }
 
-export function untestedSnapshotText({ path, bytes, sha256, seal }: SnapshotFile): string {
+export function untestedSnapshotText({
+  path,
+  bytes,
+  sha256,
+  seal,
+  warnings,
+}: SnapshotFile & Warnings): string {
   return lines(`${path} is only partly verified`, [
     ['size', `${formatBytes(bytes)} (${bytes} bytes)`],
     ['sha256', sha256],
     ['checksum', seal === 'right' ? 'matches' : 'none'],
-    ['database', 'no damage found'],
+    ['database', warnings.length === 0 ? 'no damage found' : 'readable'],
     ['untested', 'whether etcd can restore the file and serve its keys'],
+    ...warningRows(warnings),
   ]);
+}
+
+function warningRows(warnings: readonly string[]): [string, string][] {
+  return warnings.map((warning) => ['warning', warning]);
 }
 
 /** A snapshot saved on this machine. `there` is true if the file still exists at its original path. */

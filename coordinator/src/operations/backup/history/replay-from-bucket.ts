@@ -13,7 +13,7 @@ import { followTaskProgress } from '../../../cluster/link/follow-task.js';
 import { openLocalFile, sendFile } from '../../../cluster/link/send-file.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { forgetOnHost } from '../salvage/salvage-on-hosts.js';
-import { findDefectInFile } from '../snapshots/snapshot-defects.js';
+import { checkDatabaseInFile, formatFindings } from '../snapshots/snapshot-defects.js';
 import { type BucketSnapshots, listBucketSnapshots } from '../snapshots/sources/bucket-snapshots.js';
 import { type DecryptionKeys, readDecryptionKeys } from '../snapshots/sources/decryption-keys.js';
 import { locateSnapshotInBucket } from '../snapshots/sources/locate-in-bucket.js';
@@ -81,13 +81,15 @@ export async function replayFromBucket(
   };
   const replayed = await withPlaintextSnapshot(context, concatLogSegments(source, read), (logPath) =>
     withPlaintextSnapshot(context, snapshot, async (basePath) => {
-      const defect = await findDefectInFile(basePath);
-      if (defect !== undefined) {
-        const what = `${argument} ${describeDefect(defect)}`;
-        // A named snapshot is accepted, because a rebuild has no other way to use the last copy.
-        if (snapshotName === 'latest') throw new Failure({ exit: 'refused', what, ...ifDamaged });
-        context.terminal.show(`warning: ${what}`);
-      }
+      const findings = await checkDatabaseInFile(basePath);
+      // A named snapshot is accepted, because a rebuild has no other way to use the last copy.
+      if (findings.defect !== undefined && snapshotName === 'latest')
+        throw new Failure({
+          exit: 'refused',
+          what: `${argument} ${describeDefect(findings.defect)}`,
+          ...ifDamaged,
+        });
+      for (const line of formatFindings(argument, findings)) context.terminal.show(line);
       return tryHostsInOrder(
         context,
         [...candidates].map((link) => ({ link })),

@@ -3,6 +3,7 @@ import { checkDatabase } from '@etcd-agent/etcd';
 import {
   type AgentMethods,
   describeDefect,
+  hasCapability,
   ignoreUnknownMethod,
   type RpcResult,
   rpcLimits,
@@ -11,7 +12,7 @@ import {
 } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
-import { runOnAgent } from '../../../cluster/agents/query-agents.js';
+import { agentFeatureLevel, runOnAgent } from '../../../cluster/agents/query-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { DamagedSnapshotFailure, readSnapshot } from './snapshot-file.js';
 
@@ -30,20 +31,43 @@ export async function listMarkedSnapshots(link: NodeLink): Promise<MarkedList> {
   return { ...listed, snapshots };
 }
 
-export async function findDefectInFile(path: string): Promise<Defect | undefined> {
+export interface DatabaseFindings {
+  readonly defect: Defect | undefined;
+  /** Signs of damage that are not certain. They block nothing, but the operator must see them. */
+  readonly warnings: readonly string[];
+}
+
+export async function checkDatabaseInFile(path: string): Promise<DatabaseFindings> {
   const verdict = await readSnapshot(path, checkDatabase);
-  return verdict.kind === 'damaged' ? verdict : undefined;
+  return {
+    defect: verdict.kind === 'damaged' ? verdict : undefined,
+    warnings: verdict.kind === 'sound' ? verdict.warnings.map(describeWarning) : [],
+  };
 }
 
 /** The agent records what it finds. */
-export async function findDefectOnHost(
+export async function checkDatabaseOnHost(
   link: NodeLink,
   { sha256 }: StoredSnapshot,
-): Promise<Defect | undefined> {
-  const checked = await runOnAgent(link, () =>
-    ignoreUnknownMethod(link.call('snapshot.check', { sha256 }, rpcLimits.dataRequestMsMax)),
-  );
-  return checked?.defect ?? undefined;
+): Promise<DatabaseFindings> {
+  const checked = await runOnAgent(link, async () => {
+    const withWarnings = hasCapability(await agentFeatureLevel(link), 'snapshotWarnings');
+    const request = { sha256, ...(withWarnings && { withWarnings }) };
+    return ignoreUnknownMethod(link.call('snapshot.check', request, rpcLimits.dataRequestMsMax));
+  });
+  return { defect: checked?.defect ?? undefined, warnings: checked?.warnings?.map(describeWarning) ?? [] };
+}
+
+function describeWarning(sign: string): string {
+  return `the database may be damaged: ${sign}`;
+}
+
+/** The lines to print if a command uses the snapshot despite the findings. */
+export function formatFindings(name: string, { defect, warnings = [] }: Partial<DatabaseFindings>): string[] {
+  return [
+    ...(defect === undefined ? [] : [`warning: ${name} ${describeDefect(defect)}`]),
+    ...warnings.map((warning) => `warning: ${name}: ${warning}`),
+  ];
 }
 
 /** Fails a verification if there is any defect. */
@@ -78,6 +102,6 @@ export async function refuseDamagedMember(
   alternative?: string,
 ): Promise<void> {
   const name = `${link.nodeAddress.name}:${snapshot.name}`;
-  const defect = await findDefectOnHost(link, snapshot);
+  const { defect } = await checkDatabaseOnHost(link, snapshot);
   refuseDamagedDatabase({ name, defect }, `${coordinator()} restore ${name} --skip-hash-check`, alternative);
 }

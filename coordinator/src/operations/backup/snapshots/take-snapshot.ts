@@ -13,7 +13,7 @@ import { type SavedSnapshotEntry, tryUpdateSnapshotIndex } from '../../../store/
 import { findSnapshotSourceMember } from './find-source.js';
 import { type SnapshotSourceMember, sourceRoleLabels } from './plan/pick-source.js';
 import { saveSnapshot } from './save-snapshot.js';
-import { type Defect, findDefectInFile } from './snapshot-defects.js';
+import { checkDatabaseInFile, type Defect } from './snapshot-defects.js';
 import { optimizeScansOf } from './snapshot-file.js';
 import { statIfExists } from './stat-if-exists.js';
 import { testRestoreFromFile } from './test-restore-on-agent.js';
@@ -34,6 +34,7 @@ export interface TakenSnapshot extends SavedSnapshotEntry {
   readonly source: SnapshotSourceMember;
   /** Set if the member's database is damaged. The file is kept, because it may be the last copy. */
   readonly defect?: Defect;
+  readonly warnings: readonly string[];
   /** The reason the snapshot could not be recorded in the state directory. The file itself is still valid. */
   readonly unlisted?: string;
 }
@@ -63,8 +64,8 @@ export async function takeSnapshot(
   );
   const noted = { ...saved, verified: null };
   optimizeScansOf(saved.bytes);
-  const defect = await findDefectInFile(saved.file);
-  return { ...noted, source, ...(defect && { defect }), ...(await note(cluster, noted)) };
+  const { defect, warnings } = await checkDatabaseInFile(saved.file);
+  return { ...noted, source, warnings, ...(defect && { defect }), ...(await note(cluster, noted)) };
 }
 
 /** Runs a test restore of a newly saved snapshot. On error, throws Failure but keeps the file. */
@@ -82,8 +83,8 @@ export async function verifyTakenSnapshot(
     });
   const { on, content } = await testRestoreFromFile(cluster, taken.file, { preferred: taken.node }, progress);
   const verified = { at: system.clock.now().toISOString(), on, content };
-  const { source, unlisted: _, ...snapshot } = taken;
-  return { ...snapshot, source, verified, ...(await note(cluster, { ...snapshot, verified })) };
+  const { source, warnings, unlisted: _, ...snapshot } = taken;
+  return { ...snapshot, source, warnings, verified, ...(await note(cluster, { ...snapshot, verified })) };
 }
 
 /**

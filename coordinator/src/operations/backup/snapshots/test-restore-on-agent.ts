@@ -26,7 +26,7 @@ import { withBusyRetry } from '../../../cluster/link/wait-while-busy.js';
 import { type Cluster, nodeAddressOf } from '../../../cluster/record/open-cluster.js';
 import { tryUpdateSnapshotIndex } from '../../../store/state/saved-snapshots.js';
 import { findSnapshotSourceMember } from './find-source.js';
-import { findDefectInFile, requireNoDefect } from './snapshot-defects.js';
+import { checkDatabaseInFile, checkDatabaseOnHost, requireNoDefect } from './snapshot-defects.js';
 import {
   checkSnapshotFile,
   isSnapshotTooNewFor,
@@ -40,6 +40,7 @@ export interface TestedSnapshotFile extends SnapshotFile {
   /** The node that ran the test restore. */
   readonly on: string;
   readonly content: SnapshotContent;
+  readonly warnings: readonly string[];
 }
 
 export interface TestRestoreTarget {
@@ -57,7 +58,8 @@ export async function testRestoreFromFile(
   progress: Progress,
 ): Promise<TestedSnapshotFile> {
   const file = await checkSnapshotFile(path);
-  requireNoDefect(file.path, await findDefectInFile(file.path));
+  const { defect, warnings } = await checkDatabaseInFile(file.path);
+  requireNoDefect(file.path, defect);
   const nodeAddresses =
     on === undefined ? [...cluster.nodeAddresses] : [nodeAddressOf(cluster, on, 'snapshot verify FILE --on')];
   nodeAddresses.sort((a, b) => Number(b.name === preferred) - Number(a.name === preferred));
@@ -73,6 +75,7 @@ export async function testRestoreFromFile(
       try {
         return {
           ...file,
+          warnings,
           on: link.nodeAddress.name,
           content: await testRestoreOn(link === links.at(-1) ? withBusyRetry(link) : link, file, progress),
         };
@@ -161,6 +164,8 @@ export function verifySnapshotOnNode(cluster: Cluster, node: string, name: strin
         what: `${node} has no snapshot ${name}`,
         next: `${coordinator()} snapshot list`,
       });
-    return verifyStored(link, found, progress);
+    const verified = await verifyStored(link, found, progress);
+    const { warnings } = await checkDatabaseOnHost(link, found);
+    return { ...verified, warnings };
   });
 }

@@ -15,6 +15,7 @@ import {
   takeSnapshot,
   verifyTakenSnapshot,
 } from '../../backup/snapshots/take-snapshot.js';
+import { formatFindings } from '../../backup/snapshots/snapshot-defects.js';
 import { rehearseTopology } from '../../rehearsal/rehearse.js';
 import { downtimeWarning } from '../../rolling/plan/check-restarts.js';
 import { type Canary, restartMembers } from '../../rolling/restart-members.js';
@@ -114,9 +115,11 @@ async function executeStep(
     case 'cancelDowngrade':
       return audited(() => disableDowngrade(maintenance));
     case 'snapshot':
-      return audited(async () =>
-        verifyTakenSnapshot(cluster, await takeSnapshot(cluster, snapshot, progress), progress),
-      );
+      return audited(async () => {
+        const saved = await verifyTakenSnapshot(cluster, await takeSnapshot(cluster, snapshot, progress), progress);
+        for (const line of formatFindings(saved.file, saved)) context.terminal.show(line);
+        return saved;
+      });
     case 'shortenLogs':
       await shortenRaftLogs(context, { maintenance, connections, operation, resume });
       return checkUpgradePreconditions({ ...observed, ...(await readUpgradeMembers(observed)) });

@@ -1,13 +1,17 @@
 /** Resolves the options of `data restore` and `data get` to a revision or a file. */
 
-import { describeDefect } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import type { PointInTime } from '../../../base/point-in-time.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { withPointInTimeSnapshot } from '../../backup/history/point-in-time.js';
-import { type Defect, findDefectInFile } from '../../backup/snapshots/snapshot-defects.js';
+import {
+  checkDatabaseInFile,
+  checkDatabaseOnHost,
+  type DatabaseFindings,
+  formatFindings,
+} from '../../backup/snapshots/snapshot-defects.js';
 import { withSnapshotArgument } from '../../backup/snapshots/sources/resolve-snapshot.js';
-import type { KeyFilter } from '../../backup/snapshots/sources/snapshot-source.js';
+import type { KeyFilter, SnapshotSource } from '../../backup/snapshots/sources/snapshot-source.js';
 import { withSelectedKeys } from '../../backup/snapshots/sources/snapshot-source.js';
 import type { KeyRestoreSource, RevisionRange } from '../keys/restore-request.js';
 import { withDeletedKeysSource } from './deletion-source.js';
@@ -42,9 +46,8 @@ export async function withKeyRestoreSource<T>(
   if (until === undefined)
     return withSnapshotArgument(context, cluster, { argument: from!, ...access }, (source) =>
       withSelectedKeys(context, source, filter, async (path) => {
-        // A host has checked the whole snapshot, of which the file may be an extract.
-        const defect = source.defect ?? (source.host ? undefined : await findDefectIfReadable(path));
-        if (defect !== undefined) context.terminal.show(`warning: ${source.name} ${describeDefect(defect)}`);
+        for (const line of formatFindings(source.name, await checkSource(source, path)))
+          context.terminal.show(line);
         return use({ source: { file: source.name, path, ...access } });
       }),
     );
@@ -58,7 +61,10 @@ export async function withKeyRestoreSource<T>(
   );
 }
 
-/** The restore itself explains why a file cannot be read. */
-function findDefectIfReadable(path: string): Promise<Defect | undefined> {
-  return findDefectInFile(path).catch(() => undefined);
+async function checkSource({ host, defect }: SnapshotSource, path: string): Promise<DatabaseFindings> {
+  if (defect !== undefined) return { defect, warnings: [] };
+  // A host checks the whole snapshot, of which the file may be an extract.
+  if (host !== undefined) return checkDatabaseOnHost(host.link, host.snapshot);
+  // The restore itself explains why a file cannot be read.
+  return checkDatabaseInFile(path).catch(() => ({ defect: undefined, warnings: [] }));
 }

@@ -9,6 +9,7 @@ import { Failure } from '../../../base/failure.js';
 import { etcdFailure, rethrowAsEtcdFailure } from '../../../cluster/members/etcd-failure.js';
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';
 import type { TakeSnapshotRequest } from '../../backup/snapshots/take-snapshot.js';
+import { formatFindings } from '../../backup/snapshots/snapshot-defects.js';
 import {
   resolveSnapshotDestination,
   takeSnapshot,
@@ -159,6 +160,7 @@ async function saveAndDelete(
     takeSnapshot(cluster, { ...snapshot, signal }, progress),
   );
   await operation.step('test the restore', () => verifyTakenSnapshot(cluster, saved, progress));
+  for (const line of formatFindings(saved.file, saved)) terminal.show(line);
   for (const line of undoDeletionNotes(saved, counts)) terminal.show(line);
   if (signal.aborted)
     throw new Failure({

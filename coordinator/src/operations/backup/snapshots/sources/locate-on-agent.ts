@@ -10,7 +10,7 @@ import { toNodeFailure } from '../../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../../cluster/link/dial-node.js';
 import { snapshotChunks } from '../../../../cluster/link/fetch-file.js';
 import type { Cluster } from '../../../../cluster/record/open-cluster.js';
-import { type Defect, findDefectOnHost } from '../snapshot-defects.js';
+import { checkDatabaseOnHost, type Defect } from '../snapshot-defects.js';
 import {
   type AgentSnapshot,
   type AgentSnapshots,
@@ -43,7 +43,8 @@ export async function locateSnapshotOnAgent(
     });
   const { link, ageMs } = snapshot;
   const stored = `${link.nodeAddress.name}:${snapshot.name}`;
-  const defect = snapshot.origin === 'scheduled' ? await findDefectOnHost(link, snapshot) : undefined;
+  const defect =
+    snapshot.origin === 'scheduled' ? (await checkDatabaseOnHost(link, snapshot)).defect : undefined;
   if (name === 'latest') {
     terminal.show(`latest is ${stored}, taken ${ageText(ageMs)} ago`);
     if (cluster.topology.snapshots?.s3 !== undefined)

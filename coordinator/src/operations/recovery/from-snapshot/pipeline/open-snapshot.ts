@@ -9,9 +9,10 @@ import { canKeepDataOnHost, type SnapshotCopy } from '../../../../cluster/agents
 import { runOnAgent } from '../../../../cluster/agents/query-agents.js';
 import { withBusyRetry } from '../../../../cluster/link/wait-while-busy.js';
 import {
+  checkDatabaseInFile,
+  checkDatabaseOnHost,
+  type DatabaseFindings,
   type Defect,
-  findDefectInFile,
-  findDefectOnHost,
 } from '../../../backup/snapshots/snapshot-defects.js';
 import type { SnapshotBackend, SnapshotFile } from '../../../backup/snapshots/snapshot-file.js';
 import { checkSnapshotFile, readSnapshot } from '../../../backup/snapshots/snapshot-file.js';
@@ -20,13 +21,12 @@ import type { SnapshotSource } from '../../../backup/snapshots/sources/snapshot-
 import { hostedReadFailure } from '../../../backup/snapshots/sources/snapshot-source.js';
 
 /** A snapshot whose hash has been verified. */
-export interface OpenSnapshot {
+export interface OpenSnapshot extends DatabaseFindings {
   readonly name: string;
   readonly copy: SnapshotCopy;
   readonly seal: SnapshotFile['seal'];
   readonly backend: SnapshotBackend;
   readonly auth: AuthSettings;
-  readonly defect: Defect | undefined;
   /** Whether an agent took it from its own member. */
   readonly isScheduled: boolean;
   scan(query: SnapshotScanQuery): Promise<SnapshotScan>;
@@ -57,13 +57,15 @@ export async function openSnapshotFile(
   knownDefect?: Defect,
 ): Promise<OpenSnapshot> {
   const { path, sha256, bytes, seal, backend } = await checkSnapshotFile(file);
+  const { defect, warnings } = await checkDatabaseInFile(path);
   return {
     name,
     copy: { kind: 'file', path, sha256, bytes },
     seal,
     backend,
     auth: await readSnapshot(path, readStoredAuth),
-    defect: (await findDefectInFile(path)) ?? knownDefect,
+    defect: defect ?? knownDefect,
+    warnings,
     isScheduled: false,
     scan: (query) => readSnapshot(path, (readAt) => scanSnapshot(readAt, query)),
     async edit(edits) {
@@ -89,7 +91,7 @@ async function openOnHost(
     copy: { kind: 'host', link, sha256, bytes },
     seal,
     ...described,
-    defect: await findDefectOnHost(link, snapshot),
+    ...(await checkDatabaseOnHost(link, snapshot)),
     isScheduled: origin === 'scheduled',
     scan: (query) =>
       runOnAgent(link, () =>

@@ -64,9 +64,10 @@ export async function reviewSnapshot(
   snapshot: OpenSnapshot,
   exact: boolean,
 ): Promise<SnapshotReview> {
-  const { edits, ...findings } = await progress.phase('Compare the leased keys', () =>
+  const { edits, ...applications } = await progress.phase('Compare the leased keys', () =>
     reviewLocks(cluster, snapshot, exact),
   );
+  const findings = { ...applications, databaseWarnings: snapshot.warnings };
   return {
     async applyEdits() {
       if (edits.length === 0)

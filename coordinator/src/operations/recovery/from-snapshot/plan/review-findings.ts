@@ -6,14 +6,19 @@ import { formatLockReport } from '../../locks/plan/lock-report.js';
 export interface ReviewFindings {
   readonly locks: LockReport;
   readonly isKubernetes: boolean;
+  /** Omitted if no snapshot was read. */
+  readonly databaseWarnings?: readonly string[];
 }
 
 /** A higher revision does not help: the collector caches absent owners, and each resource is relisted separately. */
 const garbageCollectorWarning =
   'stop kube-controller-manager on every control plane node until the restore is complete; otherwise, its garbage collector can delete restored objects whose owners were deleted after the snapshot';
 
-export function reviewWarnings({ isKubernetes }: Pick<ReviewFindings, 'isKubernetes'>): string[] {
-  return isKubernetes ? [garbageCollectorWarning] : [];
+export function reviewWarnings({
+  isKubernetes,
+  databaseWarnings = [],
+}: Omit<ReviewFindings, 'locks'>): string[] {
+  return [...databaseWarnings, ...(isKubernetes ? [garbageCollectorWarning] : [])];
 }
 
 export function formatReview(findings: ReviewFindings): string[] {
