@@ -285,7 +285,10 @@ export class Healer {
     });
     this.last = assessment;
     this.ownState = assessment && nextLocalMemberState(this.ownState, assessment, this.nowMs);
-    if (assessment === undefined) return idleMs;
+    if (assessment === undefined) {
+      this.observer.disconnect();
+      return idleMs;
+    }
     this.onAssessment(assessment);
     this.stepRunner.trackPrecedence(assessment.observed, stopClaimOf(peerView(assessment.spec.node, this)));
     // If the lightweight check found a problem, confirm it with a full check before reporting it or taking action.

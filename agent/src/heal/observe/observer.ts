@@ -159,6 +159,11 @@ export class Observer {
     this.maintenance.block('announced', work?.what ?? '', work?.forMs ?? 0);
   }
 
+  /** Closes the etcd connections. The next observation opens new ones. */
+  disconnect(): void {
+    this.clients.close();
+  }
+
   close(): void {
     this.clients.close();
     this.host.peers.close();

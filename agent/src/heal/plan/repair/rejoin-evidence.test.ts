@@ -182,16 +182,6 @@ describe('an externally removed member', () => {
       /removed intentionally: generation 9/,
     );
   });
-
-  it('is stopped and stays stopped if peer agents report it as removed from the topology, even if etcd is unreachable', () => {
-    const dropped: Partial<ObservedState> = {
-      localNode: localNode({ removedBy: 'generation 9 does not want this node' }),
-      cluster: { kind: 'unknown', why: 'the connection was closed', responding: 0 },
-      peers: [peer(0, { unwanted: [localNode({}).node] })],
-    };
-    expect(plannedStep(observed(dropped))).toEqual({ kind: 'stopEtcd' });
-    expectWaiting(observed({ ...dropped, service: stoppedState().service }), /removed intentionally/);
-  });
 });
 
 describe('a CORRUPT alarm', () => {

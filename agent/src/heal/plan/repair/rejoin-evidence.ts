@@ -270,7 +270,7 @@ function rejoinBehind(
 function rejoinRemoved(observed: ObservedState): RejoinFinding {
   const { durations, localNode } = observed;
   const removedMs = durations.removed ?? 0;
-  if (removedMs === 0 && !isDropped(observed)) return noAction;
+  if (removedMs === 0) return noAction;
   const id = localMemberId(observed);
   if (localNode.removedBy !== undefined) {
     // etcd exits if its member has been removed. Stop the service so that it does not restart in a loop.
@@ -301,20 +301,6 @@ function awaitManualRejoin(observed: ObservedState): HealOutcome | undefined {
     'rejoinRemoved',
     `member ${localMemberId(observed)} is no longer in the member list; ${next}`,
     { removedMs },
-  );
-}
-
-/**
- * Returns true if a peer agent reports that this node has been dropped from the topology. A dropped node's certificates
- * are revoked, so the node cannot query etcd directly.
- */
-function isDropped({ localNode, cluster, peers }: ObservedState): boolean {
-  if (localNode.removedBy === undefined || cluster.kind !== 'unknown') return false;
-  return peers.some(
-    (peer) =>
-      peer.kind === 'up' &&
-      peer.view.unwanted.includes(localNode.node) &&
-      !peer.view.sights.some(({ node }) => node === localNode.node),
   );
 }
 
