@@ -8,9 +8,10 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { cachedEtcds } from '../scripts/setup/etcd.mjs';
 import { root } from '../scripts/setup/paths.mjs';
+import { buildCheckout } from '../test/dist/bench/support/checkouts.js';
 import { findEtcd } from './bootstrap/find-etcd.mjs';
 import { runSingleFloor } from './bootstrap/floor.mjs';
-import { applyOptions, restartAll, stopEverything } from './bootstrap/product.mjs';
+import { applyOptions, restartAll, stopEverything, upgradeAgents } from './bootstrap/product.mjs';
 import { describe, describeMachine, print, range, row, verdict } from './bootstrap/report.mjs';
 import { summary } from './bootstrap/statistics.mjs';
 import { readArguments } from './cli/arguments.mjs';
@@ -22,9 +23,10 @@ import { steadyWrites } from './heal/steady-writes.mjs';
 import { untilAllHealthy } from './heal/watching.mjs';
 
 const restartTarget = { of: 'ratio', max: 1.2, unit: '' };
+const againstRatioMax = 1.3;
 const rehearsalTarget = { of: 'oursMs', max: 1_000, unit: 'ms' };
 const timing = { heartbeatMs: 100, electionMs: 1000 };
-const healthyMsMax = 60_000;
+const healthyMsMax = 180_000;
 /** A write that is dropped during a leader change is retried after this long, which sets the resolution of the pause. */
 const writeTimeoutMs = 100;
 const valueBytes = 1024;
@@ -33,13 +35,15 @@ const snapshotEntries = 10_000;
 const parts = ['rehearsal', 'restart', 'pause'];
 const usage = `npm run bench -- rolling [options]
   --rounds N           pairs for each figure, after one warm-up pair (5)
-  --keys N[,N...]      cluster sizes, in keys of 1 KB (0,600000)
+  --keys N[,N...]      cluster sizes, in keys of 1 KB (0,600000); 1450000 keys take 2 GB
+  --against COMMIT     first measure this commit on the same data; needs --only restart and one size
   --only PART[,PART]   ${parts.join(', ')} (all)
   --etcd VERSION|PATH  the etcd to run (the newest in .cache/etcd, else ETCD_BIN)
   -o table|json        what to print on stdout (table)
 `;
 
-const { etcd, rounds, output, sizes, only } = readOptions();
+const { etcd, rounds, output, sizes, only, values } = readOptions();
+const earlier = values.against === undefined ? undefined : buildCheckout(values.against);
 const dir = mkdtempSync(join(tmpdir(), 'bench-rolling-'));
 const results = [];
 let ours;
@@ -48,7 +52,7 @@ for (const name of ['SIGINT', 'SIGTERM'])
   process.once(name, () => cleanUp().finally(() => process.exit(130)));
 
 try {
-  ours = await OurCluster.start({ dir: join(dir, 'ours'), etcd, timing });
+  ours = await OurCluster.start({ dir: join(dir, 'ours'), etcd, timing, checkout: earlier });
   const model = floorModel(ours.cluster);
   if (only.includes('rehearsal')) await measureRehearsal(model[0]);
   if (only.includes('restart') || only.includes('pause')) await measureRestarts(model);
@@ -82,6 +86,11 @@ async function measureRestarts(model) {
   for (const keys of sizes) {
     if (keys > filled) for (const { endpoints } of [floor, ours]) await fill(endpoints, filled, keys);
     filled = keys;
+    // The commits share one cluster, because a third large one would not fit in the page cache.
+    if (earlier !== undefined) {
+      await pairs(`rolling restart by ${earlier.name}, ${keys} keys`, restartByScript, restartOurs);
+      await upgradeAgents(ours.cluster);
+    }
     if (only.includes('restart'))
       await pairs(`rolling restart, ${keys} keys`, restartByScript, restartOurs, restartTarget);
     // In separate restarts, because a writing client would slow the floor.
@@ -147,9 +156,17 @@ async function fill(endpoints, from, to) {
 }
 
 function show(machine) {
+  const against = earlier && {
+    commit: earlier.name,
+    ratio: results[1].oursMs.median / results[0].oursMs.median,
+  };
   if (output === 'json')
     return print(
-      JSON.stringify({ apiVersion: 'etcd-agent/v1', kind: 'RollingBenchmark', machine, results }, null, 2),
+      JSON.stringify(
+        { apiVersion: 'etcd-agent/v1', kind: 'RollingBenchmark', machine, results, against },
+        null,
+        2,
+      ),
     );
   print(describe(machine));
   print(`${rounds} pairs: median (min–max)`);
@@ -161,6 +178,8 @@ function show(machine) {
     row('ours', range(figures.oursMs, 0, 'ms'), judged('oursMs'));
     row('ratio of each pair', range(figures.ratio, 2, ''), judged('ratio'));
   }
+  if (against !== undefined)
+    row(`ratio to ${against.commit}`, against.ratio.toFixed(2), verdict(against.ratio, againstRatioMax, ''));
 }
 
 function readOptions() {
@@ -168,12 +187,15 @@ function readOptions() {
     keys: { type: 'string', default: '0,600000' },
     only: { type: 'string', default: parts.join() },
     etcd: { type: 'string' },
+    against: { type: 'string' },
   });
   if (options.kind === 'usage') exitWithUsage(options.problem);
   const { values } = options;
   if (!/^\d{1,7}(,\d{1,7})*$/.test(values.keys)) exitWithUsage(`--keys ${values.keys}`);
   const only = values.only.split(',');
   if (!only.every((part) => parts.includes(part))) exitWithUsage(`--only ${values.only}`);
+  if (values.against !== undefined && (values.only !== 'restart' || values.keys.includes(',')))
+    exitWithUsage('--against needs --only restart and one size');
   const etcd = findEtcd(values.etcd ?? cachedEtcds().at(-1)?.etcd ?? options.etcd, root);
   if (etcd === undefined) exitWithUsage(`--etcd ${values.etcd}: no such version or file`);
   return {

@@ -73,6 +73,14 @@ export async function restartAll(cluster) {
   return (await coordinator(cluster, ['restart', '--yes'])).wallMs;
 }
 
+/** Replaces the agents and the coordinator with those of the working tree. etcd keeps running. */
+export async function upgradeAgents(cluster) {
+  await end(cluster.agents.map(({ pid }) => pid));
+  cluster.root = workingTree.root;
+  for (const node of cluster.nodes) node.program = join(cluster.root, agentProgram);
+  cluster.agents = await Promise.all(cluster.nodes.map(startAgent));
+}
+
 /** `coordinator apply` of the initial topology plus these etcd options. Returns `wallMs` and the stderr `lines`. */
 export function applyOptions(cluster, options, flags) {
   const { topology } = cluster;

@@ -8,8 +8,8 @@ import { EtcdCalls } from './etcd-calls.mjs';
 const key = { algo: 'ecdsa', size: 256 };
 
 export class OurCluster {
-  static async start({ dir, etcd, timing }) {
-    const cluster = await enrolledCluster({ dir, etcd, timing, key });
+  static async start({ dir, etcd, timing, checkout }) {
+    const cluster = await enrolledCluster({ dir, etcd, timing, key, checkout });
     await bootstrap(cluster);
     return new OurCluster(cluster);
   }

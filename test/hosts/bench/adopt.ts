@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { type Lab, openLab } from '../lab/lab.js';
+import type { Lab } from '../lab/lab.js';
 import { runDir } from '../lab/paths.js';
 import { adoptOptions, inspectAndInit, installAgents, withoutAgent } from '../layouts/agents.js';
 import { debianLayout } from '../layouts/debian.js';
@@ -13,6 +13,7 @@ import { kubesprayLayout } from '../layouts/kubespray.js';
 import type { ClusterLayout } from '../layouts/layout.js';
 import { pigstyLayout } from '../layouts/pigsty.js';
 import { runbookLayout } from '../layouts/runbook.js';
+import { withLab } from './with-lab.js';
 
 const ratioMax = 1.5;
 const layouts: Readonly<Record<string, ClusterLayout>> = {
@@ -33,14 +34,7 @@ interface Round {
 }
 
 const { rounds, name } = readOptions();
-const opening = await openLab(withoutAgent);
-if (opening.kind === 'unable') process.stdout.write(`adopt: not run here: ${opening.why}\n`);
-else {
-  const { lab } = opening;
-  for (const signal of ['SIGINT', 'SIGTERM'])
-    process.once(signal, () => void lab.close().finally(() => process.exit(130)));
-  report(await measure(lab).finally(() => lab.close()));
-}
+await withLab('adopt', withoutAgent, async (lab) => report(await measure(lab)));
 
 async function measure(lab: Lab): Promise<Round[]> {
   const { admin } = await layouts[name]!(lab);

@@ -3,13 +3,13 @@
  * missing. It also queries members from the operator's network namespace.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { cleanEnvironment, pollUntil, waitMsMax } from './commands.js';
 import type { LabHost } from './host.js';
 import type { Lab } from './lab.js';
-import { labNamespace, subnet } from './paths.js';
+import { checkoutDir, labNamespace, subnet } from './paths.js';
 
-const program = fileURLToPath(new URL('etcd-client.mjs', import.meta.url));
+const program = join(checkoutDir, 'test/hosts/lab/etcd-client.mjs');
 /** The interval between writes through one member. A light load is enough to detect lost writes. */
 const pauseMs = 500;
 export const writtenKeyPrefix = 'written/';

@@ -27,29 +27,31 @@ export const fastHealing = {
 } as const;
 
 export interface RoundExpectations {
-  /** The hosts whose member must be replaced. All others must keep their member ID. */
+  /** The hosts that must get a new member. All others must keep their member ID. */
   readonly replaced?: readonly LabHost[];
 }
 
 export class HostsWorld {
-  private constructor(
+  readonly application: ClientApplication;
+
+  /** Starts the application on an existing cluster. */
+  constructor(
     readonly lab: Lab,
-    readonly application: ClientApplication,
+    /** The hosts that must have a member. A test updates them when it changes the topology. */
+    public hosts: readonly LabHost[],
     /** The join tokens that the agents enrolled with. */
-    readonly tokens: readonly string[],
-  ) {}
+    readonly tokens: readonly string[] = [],
+  ) {
+    this.application = new ClientApplication(lab);
+  }
 
   /** Starts and enrolls the agents, and bootstraps the cluster. `coordinator init` must have run. */
   static async start(lab: Lab): Promise<HostsWorld> {
     const tokens = await startAgents(lab);
     await lab.expect(0, 'bootstrap', '--yes');
-    const world = new HostsWorld(lab, new ClientApplication(lab), tokens);
+    const world = new HostsWorld(lab, lab.hosts, tokens);
     await world.waitUntilHealthy();
     return world;
-  }
-
-  get hosts(): readonly LabHost[] {
-    return this.lab.hosts;
   }
 
   host(name: HostName): LabHost {
@@ -63,6 +65,11 @@ export class HostsWorld {
       const found = views.find(({ id, leader }) => id !== undefined && id === leader);
       return found === undefined ? { notYet: JSON.stringify(views) } : { value: found.host };
     });
+  }
+
+  async follower(): Promise<LabHost> {
+    const leader = await this.leader();
+    return this.hosts.find((host) => host !== leader)!;
   }
 
   /** Returns the member IDs by host name, with undefined for a member that does not respond. */
@@ -103,7 +110,7 @@ export class HostsWorld {
           : { notYet: `${waited.map(({ name }) => name)} not replaced` };
       });
       await this.waitUntilHealthy();
-      await this.lab.onAll((host) => this.application.waitForWrite(host));
+      await Promise.all(this.hosts.map((host) => this.application.waitForWrite(host)));
       expect(await watch.stop(), 'member list violations during the round').toEqual([]);
       const after = await this.everyId();
       for (const host of this.hosts) {
