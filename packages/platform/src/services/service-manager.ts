@@ -204,8 +204,7 @@ export interface ServiceManager {
   logTail(bytesMax: number): Promise<string>;
   /**
    * Subscribes to state changes and returns an unsubscribe function. The built-in process manager calls the listener on
-   * every change. Under systemd the listener is never called, because detecting changes would require polling, which
-   * the caller already does.
+   * every change. Under systemd, it is called only if a start is blocked, so the caller must also poll.
    */
   onChange(listener: () => void): () => void;
   /** Stops this manager's watchers and timers without affecting etcd. */

@@ -435,3 +435,14 @@ test.each([
     expect(others.map(exists)).toEqual([true, true]);
   },
 );
+
+test('a blocked start is reported without a poll, and other marker files are not', async () => {
+  const at = (name: string) => join(runDir, name);
+  const runDir = temporaryDirectory();
+  const markers = { diskVerifiedFile: at('cleared'), firstStartPermitFile: at('permit') };
+  let reports = 0;
+  onTestFinished(systemdServices({ markers }).onChange(() => reports++));
+  mkdirSync(at('cleared'));
+  mkdirSync(at('start-blocked'));
+  await expect.poll(() => reports).toBe(1);
+});

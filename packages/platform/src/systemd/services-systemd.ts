@@ -2,6 +2,7 @@
  * Starts, stops and monitors etcd under systemd. systemctl.ts runs the commands, and install-unit.ts writes the unit
  * files.
  */
+
 import { join } from 'node:path';
 import { ignoreErrors } from '../errors/ignore-errors.js';
 import { FileError } from '../files/file-error.js';
@@ -46,6 +47,7 @@ import {
 } from './systemctl-show.js';
 import { type LoadedUnitConfig, readUnitConfig } from './unit-config.js';
 import { callJournalctl, UnitJournal } from './unit-journal.js';
+import { watchFile } from './watch-file.js';
 
 const pollMs = 100;
 /** A process that has not exited this long after SIGKILL is considered stuck. The usual cause is a failed disk. */
@@ -330,7 +332,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     enable,
     disable,
     logTail,
-    onChange: () => () => undefined,
+    onChange: (listener) => (blockedFile === undefined ? () => {} : watchFile(blockedFile, listener)),
     close: async () => undefined,
     readUnit: () => readUnitConfig(systemctl),
     mask: () => act('mask', ['mask', '--no-ask-password', name], reloadTimeoutMs),

@@ -160,7 +160,7 @@ fingerprint() (
 matches_wal_mark() (
     test -e "$verified" || exit 1
     { read -r boot; read -r member dir segment at bytes; read -r sum; } <"$verified"
-    test -n "$bytes" && cd "$wal_dir" || exit 0
+    test -n "$bytes" && cd "$wal_dir" 2>/dev/null || exit 0
     test "$dir" = "$(stat -Lc %d:%i "$data_dir")" || exit 1
     set -- *.wal
     test "$segment" '<' "$1" && exit 0
