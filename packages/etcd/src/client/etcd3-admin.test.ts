@@ -61,6 +61,12 @@ test.each([
   expect([...etcd.leases.keys()]).toEqual([99n]);
 });
 
+test("an older agent's lock of 30 minutes is respected", async () => {
+  const { admin } = await setUp();
+  await admin.lock('lock', 'a', 30 * 60);
+  expect(await admin.lock('lock', 'b', 30)).toEqual({ kind: 'busy', owner: 'a' });
+});
+
 test('if leases cannot be read, only a lock without one is taken over', async () => {
   const { etcd, admin, acquire } = await setUp();
   etcd.failures.set('LeaseTimeToLive', '7 PERMISSION_DENIED: etcdserver: permission denied');
