@@ -88,7 +88,11 @@ interface RunningAgent {
 const agentRestartMs = 1_000;
 const bootMs = 5_000;
 const packagedEtcd = '/usr/bin/etcd';
-const orders: readonly string[] = ['etcd.restart', 'member.remove'] satisfies (keyof AgentMethods)[];
+const orders: readonly string[] = [
+  'etcd.restart',
+  'member.remove',
+  'node.retire',
+] satisfies (keyof AgentMethods)[];
 /** The maximum time that etcd's restore tool takes to create a data directory. */
 const restoreMsMax = 400;
 

@@ -22,6 +22,7 @@ export const realMethods: ReadonlySet<keyof AgentMethods> = new Set([
   'member.replace',
   'node.dependents',
   'node.observe',
+  'node.retire',
   'operation.look',
   'operation.place',
   'operation.putBack',
