@@ -22,7 +22,7 @@ import { isRestartPending, pendingRestartText } from '../../cluster/specs/plan/p
 import { operatorName } from '../../store/audit/operator.js';
 
 /** Timeout for a restart request. Covers stopping etcd, verifying the data and starting etcd again. */
-const restartMsMax = 150_000;
+const restartMsMax = 90_000;
 /** How long to wait for a restarted member to become healthy, including the time to replay its WAL. */
 const readyMsMax = 120_000;
 /** How long to tolerate an unreachable agent. This is long enough for an agent restart, but not for a host reboot. */

@@ -41,9 +41,10 @@ export const repairCauseAdvice = {
     cause: 'the member keeps failing after each repair',
     next: ({ node }) => [
       `to find the cause: ${coordinator()} events --node ${node} --since 24h`,
-      `after fixing the cause: ${editTopology('lower healing.hold or raise healing.repairsPerDayMax')}; or wait for the next repair, at most 24 hours`,
+      `to allow more automatic repairs: ${editTopology('lower healing.hold or raise healing.repairsPerDayMax')}; or wait for the next repair, at most 24 hours`,
     ],
   },
+  // Only older agents report this cause.
   coolDown: {
     cause: 'the member failed again after its last repair, so the next repair is delayed',
     next: watchEvents,

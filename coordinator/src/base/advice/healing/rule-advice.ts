@@ -78,7 +78,7 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
         ? [`if no other member has the data, restore a snapshot: ${coordinator()} snapshot list`]
         : []),
       evidence?.override === undefined
-        ? `if the keys are correct, delete member/ignore-damage from the data directory on ${node}`
+        ? `if you created member/ignore-damage in the data directory on ${node}, and the keys are correct, delete that file`
         : damageOverrideAdvice(node, String(evidence.override)),
     ],
   },
@@ -163,7 +163,7 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
   replaceMember: { cause: 'an operator requested replacement of this member', next: watchEvents },
   writesLost: {
     cause:
-      'the cluster has lost writes that this member committed, probably because another member was started with --force-new-cluster or its disk was rolled back',
+      'the cluster has lost writes that this member committed, probably because a member was started with --force-new-cluster or a disk was rolled back',
     next: chooseHistory,
   },
   startEtcd: {

@@ -97,7 +97,7 @@ export function discardedWrites({ guards }: MemberReplaceResponse): string | und
 
 /** If a loss is found only after the prompt, the question changes, so the runner refuses to continue. */
 function confirmationQuestion(node: string, preview: MemberReplaceResponse): string {
-  const loss = discardedWrites(preview) === undefined ? '' : ', and continue without those writes';
+  const loss = discardedWrites(preview) === undefined ? '' : ', and accept this loss';
   return `Replace the member on ${node}${loss}?`;
 }
 

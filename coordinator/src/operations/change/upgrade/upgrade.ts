@@ -9,13 +9,13 @@ import { refuseSharedPort } from '../../../cluster/agents/plan/versions.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { publishSpecs, publishSpecsToAll } from '../../../cluster/specs/publish-specs.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
+import { formatFindings } from '../../backup/snapshots/snapshot-defects.js';
 import {
   resolveSnapshotDestination,
   type TakeSnapshotRequest,
   takeSnapshot,
   verifyTakenSnapshot,
 } from '../../backup/snapshots/take-snapshot.js';
-import { formatFindings } from '../../backup/snapshots/snapshot-defects.js';
 import { rehearseTopology } from '../../rehearsal/rehearse.js';
 import { downtimeWarning } from '../../rolling/plan/check-restarts.js';
 import { type Canary, restartMembers } from '../../rolling/restart-members.js';
@@ -116,7 +116,11 @@ async function executeStep(
       return audited(() => disableDowngrade(maintenance));
     case 'snapshot':
       return audited(async () => {
-        const saved = await verifyTakenSnapshot(cluster, await takeSnapshot(cluster, snapshot, progress), progress);
+        const saved = await verifyTakenSnapshot(
+          cluster,
+          await takeSnapshot(cluster, snapshot, progress),
+          progress,
+        );
         for (const line of formatFindings(saved.file, saved)) context.terminal.show(line);
         return saved;
       });

@@ -8,8 +8,8 @@ import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { etcdFailure, rethrowAsEtcdFailure } from '../../../cluster/members/etcd-failure.js';
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';
-import type { TakeSnapshotRequest } from '../../backup/snapshots/take-snapshot.js';
 import { formatFindings } from '../../backup/snapshots/snapshot-defects.js';
+import type { TakeSnapshotRequest } from '../../backup/snapshots/take-snapshot.js';
 import {
   resolveSnapshotDestination,
   takeSnapshot,
