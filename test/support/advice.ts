@@ -5,8 +5,13 @@ import { describeOutcome, type ProgramOutcome, programPaths, runProgram } from '
 export function runSuggestedCommand(outcome: ProgramOutcome, ...more: string[]): Promise<ProgramOutcome> {
   const command = /^ *next: +(coordinator [^#\n]*)/m.exec(outcome.stderr)?.[1];
   if (command === undefined) throw new Error(`no command was advised: ${describeOutcome(outcome)}`);
-  const script = `cd /; coordinator() { "$NODE" "$PROGRAM" "$@"; }; ${[command, ...more].join(' ')}`;
+  return pasteCommand([command, ...more].join(' '));
+}
+
+/** Runs a command line in a shell that has `coordinator`. */
+export function pasteCommand(line: string, directory = '/'): Promise<ProgramOutcome> {
+  const script = `cd "$DIRECTORY"; coordinator() { "$NODE" "$PROGRAM" "$@"; }; ${line}`;
   return runProgram('sh', ['-c', script], {
-    env: { NODE: process.execPath, PROGRAM: programPaths.coordinator },
+    env: { NODE: process.execPath, PROGRAM: programPaths.coordinator, DIRECTORY: directory },
   });
 }

@@ -1,4 +1,4 @@
-/** Replaces a member manually, as an operator would with etcdctl and a shell while the node's agent is stopped. */
+/** Changes the membership manually, as an operator would with etcdctl and a shell while the node's agent is stopped. */
 import { existsSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { killAndWait, startProgram, type TestNode, waitFor } from '../../support/index.js';
@@ -36,6 +36,12 @@ export async function replaceManually(world: HealingWorld, node: TestNode): Prom
   const id = await world.memberId(node);
   await killAndWait(running.pid);
   return id;
+}
+
+/** Starts etcd with `--force-new-cluster` on a powered-off host, and returns its PID. */
+export function forceNewCluster(node: TestNode): number {
+  const env = variablesIn(join(node.confDir, 'etcd.conf'));
+  return startProgram(node.etcd, ['--force-new-cluster'], { env }).pid;
 }
 
 /** Parses `NAME="value"` lines. */
