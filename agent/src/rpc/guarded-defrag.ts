@@ -64,7 +64,7 @@ export async function guardedDefrag(
     const { message } = error as Error;
     await healer.events.record('failed', 'defragment', formatStepMessage('defragment', message));
     if (error instanceof StaleObservation) return declineTransiently(message);
-    throw new Fault('failed', message);
+    throw error instanceof Fault ? error : new Fault('failed', message);
   } finally {
     healer.wake();
   }

@@ -189,6 +189,8 @@ async function checkAndDefragment(
   if (atMs - startedMs < foregroundMs)
     return (member.node === spec.node ? defragmentOnline : defragmentPeer)(context, member, permit);
   maintenance.checked = { id: member.id, permit, atMs };
+  const text = `checked the database on ${member.node}; observing the cluster again before it is defragmented`;
+  await context.events.record('waiting', 'defragment', formatStepMessage('defragment', text));
   return undefined;
 }
 

@@ -72,6 +72,7 @@ test.each<[string, string | undefined, Partial<ObservedState>]>([
   ['the agent is waiting for its peers', 'wait', { ...outage, disk: checked }],
   ['the agent still has to start etcd', undefined, { disk: checked }],
   ['a repair is in progress', 'repair', { journal: journal() }],
+  ['the member was removed manually', 'repair', { durations: { removed: 1 } }],
   ['the address is not assigned yet', 'wait', { ...lateAddress(3_000) }],
   ['the host has kept another address', 'refuse', { ...lateAddress(40_000) }],
   ['the node is fenced', 'refuse', { fencedBy: 99 }],

@@ -13,7 +13,7 @@ import { fenceRule } from './repair/operation-rules.js';
 import { rejoinRules } from './repair/rejoin-evidence.js';
 
 /** The answer to a waiting start. `refuse` means that the node must not run etcd until an operator has acted. */
-const verdicts: Readonly<Record<Hazard, 'refuse' | 'refuseUnlessRepaired' | 'wait'>> = {
+const verdicts: Readonly<Record<Hazard, StartVerdict['kind'] | 'refuseUnlessRepaired'>> = {
   fenced: 'refuse',
   restoring: 'refuse',
   foreignData: 'refuse',
@@ -21,13 +21,13 @@ const verdicts: Readonly<Record<Hazard, 'refuse' | 'refuseUnlessRepaired' | 'wai
   writesLost: 'refuse',
   excluded: 'refuse',
   staleWal: 'refuseUnlessRepaired',
-  repairing: 'wait',
+  repairing: 'repair',
   defragmenting: 'wait',
   otherMember: 'wait',
   missingData: 'wait',
-  damagedDatabase: 'wait',
+  damagedDatabase: 'repair',
   ignoredDamage: 'wait',
-  replacementDue: 'wait',
+  replacementDue: 'repair',
   silentPeers: 'wait',
 };
 /** An address may be assigned late during a boot. After this long, the host is taken for a clone. */
@@ -62,7 +62,7 @@ export function planStartVerdict(observed: ObservedState, plan: HealPlan): Start
   if (observed.journal !== undefined || decision?.step.kind === 'beginRepair')
     return { kind: 'repair', reason: `replacing the member: ${reason}` };
   if (decision !== undefined) return undefined;
-  return { kind: verdict === 'refuseUnlessRepaired' ? 'refuse' : 'wait', reason };
+  return { kind: verdict === 'refuseUnlessRepaired' ? 'refuse' : (verdict ?? 'wait'), reason };
 }
 
 /** The data of a running etcd cannot be checked, so only a hazard that has been found counts. */

@@ -22,7 +22,7 @@ export function damageRefusal({
   readonly reason: string;
   readonly override: string;
 }): string {
-  return `${reason}; to start etcd anyway, copy the data directory, then run on this host: ${override}`;
+  return `${reason}; to start etcd anyway, copy the data directory, then run on the member's host: ${override}`;
 }
 
 /** Keeps a member stopped and its data in place until an operator has chosen between its history and the cluster's. */

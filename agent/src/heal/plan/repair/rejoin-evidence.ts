@@ -296,7 +296,7 @@ function awaitManualRejoin(observed: ObservedState): HealOutcome | undefined {
   const isAutomatic = observed.pause === undefined && observed.policy.mode === 'heal';
   const next = isAutomatic
     ? `this node will rejoin in ${formatDuration(inMs)}`
-    : 'healing is off, so it is not added again';
+    : `it does not rejoin automatically ${observed.pause === undefined ? 'in watch mode' : 'during the pause'}`;
   return blockOutcome(
     'rejoinRemoved',
     `member ${localMemberId(observed)} is no longer in the member list; ${next}`,
