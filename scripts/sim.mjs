@@ -78,12 +78,14 @@ await runScript(async () => {
   const { plantedMaintenanceBugs } = await import(join(worlds, 'maintenance-bugs.js'));
   const { plantedSlownessBugs } = await import(join(worlds, 'slowness-bugs.js'));
   const { plantedDamageBugs } = await import(join(worlds, 'run-damage.js'));
+  const { plantedForcedBugs } = await import(join(worlds, 'forced-bugs.js'));
   const plantNames = Object.keys({
     ...plantedBugs,
     ...plantedChangeBugs,
     ...plantedMaintenanceBugs,
     ...plantedSlownessBugs,
     ...plantedDamageBugs,
+    ...plantedForcedBugs,
   });
   const {
     damageSeedPrefix,

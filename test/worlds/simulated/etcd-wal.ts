@@ -58,13 +58,19 @@ export function purgeWal(disk: EtcdDisk): void {
 /** Like a real WAL, this only appends: an entry supersedes all earlier records at or above its index. */
 function flushWal(disk: EtcdDisk): WrittenWal {
   const written = writtenWal(disk);
-  const { log } = disk;
+  const { log, receivedAt = 0 } = disk;
   const { term, vote, commit } = disk.hardState;
   const state = `${term} ${vote} ${commit}`;
   const unchanged = log.findLastIndex((entry, at) => entry === written.log[at]) + 1;
   if (unchanged === log.length && state === written.state) return written;
   const added = new WalFrames(written.crc);
-  for (const entry of log.slice(unchanged)) added.add(walRecordType.entry, encodeEntry(entry));
+  // A member never writes the entries that it received as a snapshot.
+  if (receivedAt > unchanged) {
+    const snapshotTerm = BigInt(log[receivedAt - 1]!.term);
+    added.add(walRecordType.snapshot, encodeProtobuf([1, BigInt(receivedAt)], [2, snapshotTerm]));
+  }
+  for (const entry of log.slice(Math.max(unchanged, receivedAt)))
+    added.add(walRecordType.entry, encodeEntry(entry));
   if (term > 0) {
     const candidate = BigInt(vote === undefined ? 0 : `0x${vote}`);
     added.add(walRecordType.state, encodeProtobuf([1, BigInt(term)], [2, candidate], [3, BigInt(commit)]));

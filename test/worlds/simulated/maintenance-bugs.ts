@@ -49,7 +49,7 @@ export const plantedMaintenanceBugs: Readonly<Record<string, MaintenanceBug>> = 
   },
   leaderGoesFirst: {
     breaks: ['I15'],
-    seed: 3,
+    seed: 2,
     plant: withFalseState('defragment', (observed) => ({
       ...observed,
       durations: { ...observed.durations, defragDue: Number.POSITIVE_INFINITY },

@@ -2,12 +2,14 @@
 import { describe, expect, it } from 'vitest';
 import { plantedChangeBugs } from './change-bugs.js';
 import { collectFailedJobs } from './expect-no-failures.js';
+import { plantedForcedBugs } from './forced-bugs.js';
 import { faultSweepJob, plantedBugJobs, seedJobs } from './jobs.js';
 import { plantedMaintenanceBugs } from './maintenance-bugs.js';
 import { plantedBugs, plantedScenarioBugs } from './planted-bugs.js';
 import { plantedDamageBugs } from './run-damage.js';
 import {
   damageSeedPrefix,
+  forcedSeedPrefix,
   maintenanceSeedPrefix,
   operatorSeedPrefixes,
   slownessSeedPrefix,
@@ -24,7 +26,7 @@ const healingPins: Readonly<Record<string, Pin>> = {
   noQuorumGuard: { seed: 25, breaks: 'I3' },
   emptyStart: { seed: 5, breaks: 'I4' },
   wipeBeforeRemove: { seed: 1, breaks: 'I5' },
-  lockTrusted: { seed: 76, breaks: 'I3' },
+  lockTrusted: { seed: 153, breaks: 'I3' },
   rolledBackStarted: { seed: 246, breaks: 'I4' },
   topologyAsInitialCluster: { seed: 58, breaks: 'I6' },
 };
@@ -43,6 +45,7 @@ const groups = [
   { pins: plantedMaintenanceBugs, prefix: maintenanceSeedPrefix, option: ' --maintenance' },
   { pins: plantedSlownessBugs, prefix: slownessSeedPrefix, option: ' --slowness' },
   { pins: plantedDamageBugs, prefix: damageSeedPrefix, option: ' --damage' },
+  { pins: plantedForcedBugs, prefix: forcedSeedPrefix, option: ' --forced' },
 ];
 
 function breachOf(breaks: Pin['breaks']): RegExp {

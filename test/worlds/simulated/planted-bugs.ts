@@ -148,15 +148,15 @@ export const plantedScenarioBugs: Readonly<Record<string, ScenarioBug>> = {
 
   /** Ignores the hold of an operation. */
   holdIgnored: {
-    plant: withReplacedRule('operation', () => () => none),
+    plant: withFalseObservation(withoutHold),
     scenario: 'all hosts lose power during a restore',
     breaks: 'I11',
   },
 
-  /** Evaluates the start rule before the hold. */
+  /** Only the start rule ignores the hold. */
   holdIgnoredByStart: {
     plant: withReplacedRule('operation', ({ operation, startEtcd }) => (observed) => {
-      const outcome = startEtcd!(observed);
+      const outcome = startEtcd!(withoutHold(observed));
       return outcome.kind === 'step' ? outcome : operation!(observed);
     }),
     scenario: 'all hosts lose power during a restore',
@@ -170,9 +170,8 @@ export const plantedScenarioBugs: Readonly<Record<string, ScenarioBug>> = {
       if (data.wal.kind !== 'present' || !localNode.previousIds.includes(data.wal.clusterId)) return observed;
       const { clusterId, memberId } = localNode;
       // The comparison with the new cluster's log would also prevent the start.
-      const comparison = { hadQuorum: true, lostWrites: undefined };
-      const disk = observed.disk.kind === 'checked' ? { ...observed.disk, comparison } : observed.disk;
-      return { ...observed, disk, data: { ...data, wal: { kind: 'present', clusterId, memberId } } };
+      const log = { kind: 'matches', forMs: 0 } as const;
+      return { ...observed, log, data: { ...data, wal: { kind: 'present', clusterId, memberId } } };
     }),
     scenario: 'a majority excluded from a restore',
     breaks: 'I10',
@@ -205,6 +204,10 @@ export const forgottenMemberEntryBug: PlantedBug = (core) => ({
     return core.planHeal({ ...observed, cluster: { ...cluster, members } });
   },
 });
+
+function withoutHold(observed: ObservedState): ObservedState {
+  return { ...observed, localNode: { ...observed.localNode, underOperation: undefined } };
+}
 
 type Rules = AgentCore['healRules'];
 

@@ -3,7 +3,7 @@ import { it } from 'vitest';
 import { testRotation } from '../../support/rotation.js';
 import { expectNoFailures } from './expect-no-failures.js';
 import { seedJobs } from './jobs.js';
-import { operatorSeedPrefixes } from './run-seed.js';
+import { forcedSeedPrefix, operatorSeedPrefixes } from './run-seed.js';
 
 /** Above the seeds of seeds.test.ts and of a default `npm run sim`. */
 const firstSeed = 10_001;
@@ -16,6 +16,7 @@ it('the seeds of this rotation violate no invariant', { timeout: 20 * 60_000 }, 
   await expectNoFailures([
     ...rotatingSeeds(1, operatorSeedPrefixes.restores),
     ...rotatingSeeds(1, operatorSeedPrefixes.changes),
+    ...rotatingSeeds(1, forcedSeedPrefix),
     ...rotatingSeeds(5),
   ]);
 });

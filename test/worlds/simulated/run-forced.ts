@@ -21,7 +21,15 @@ const unattendedMs = 100_000;
 const healMsMax = 600_000;
 
 /** Successive seeds take turns. */
-const situations = ['current', 'stale', 'partitioned', 'oneWriteBehind', 'purged', 'repairing'] as const;
+const situations = [
+  'current',
+  'stale',
+  'partitioned',
+  'oneWriteBehind',
+  'purged',
+  'repairing',
+  'silentAgent',
+] as const;
 type Situation = (typeof situations)[number];
 
 export async function runForcedSeed(
@@ -36,6 +44,8 @@ export async function runForcedSeed(
   let run: ForcedRun | undefined;
   const cluster = await SimCluster.start({
     ...{ ...schedule, ...planted, chance },
+    // New members must not receive the purged entries either.
+    ...(situation === 'purged' && { snapshotCount: 20 }),
     policy: { ...schedule.policy, quarantineMs: 0 },
     observer: {
       ...invariants.observer,
@@ -112,9 +122,13 @@ class ForcedRun {
         return this.#inject({ kind: 'mendNetwork' });
       case 'purged':
         await this.#fallBehind();
-        for (const on of this.#others) await this.#inject({ kind: 'powerCut', on, forMs: 60_000 });
         await this.#force();
+        for (const on of this.#others) await this.#inject({ kind: 'powerCut', on, forMs: 60_000 });
         return this.#purge();
+      case 'silentAgent':
+        await this.#fallBehind();
+        await this.#force();
+        return this.#silencePeers();
       case 'repairing':
         await this.#inject({ kind: 'wipe', on: chance.pick(this.#others), etcd: 'killed' });
         await this.#wait(chance.between(0, 6_000));
@@ -159,7 +173,7 @@ class ForcedRun {
       if (await cluster.becomesHealthy(10_000)) return true;
       const waiting = this.#names.find((node) => cluster.waitingRules(node).includes('writesLost'));
       if (waiting !== undefined) this.#requestReplacement(waiting);
-      else await this.#discardStopMark();
+      if (cluster.etcd.leadingNode() === undefined) await this.#discardStopMark();
       if (cluster.clock.nowMs > untilMs) {
         const waits = this.#names.map((node) => `${node}: ${cluster.waitingRules(node).join()}`);
         invariants.note('I6', `not healed: ${await cluster.healthProblem()}; ${waits.join('; ')}`);
@@ -222,8 +236,9 @@ class ForcedRun {
     else {
       service.forcesNextStart = true;
       service.start();
+      // The start may have to wait for the agent's verification.
+      await cluster.clock.runUntilDone(() => !service.forcesNextStart, cluster.clock.nowMs + 15_000);
     }
-    await this.#wait(1_000);
   }
 
   /** The forced member writes so much that it no longer has the entries at which the histories could be compared. */
@@ -248,6 +263,17 @@ class ForcedRun {
     return (
       !rulesForVersion(this.cluster.options.version).learners && (await this.cluster.members())?.length === 1
     );
+  }
+
+  /** Leaves the old history on one member, whose agent can reach no other. */
+  async #silencePeers(): Promise<void> {
+    const [survivor, ...wiped] = this.#others;
+    for (const on of [this.#forced, ...wiped])
+      await this.#inject({ kind: 'killAgent', on, forMs: 1.5 * unattendedMs });
+    for (const on of wiped) await this.#inject({ kind: 'wipe', on, etcd: 'killed' });
+    // Until the forced member has passed the survivor's commit index, etcd's status alone reveals the loss.
+    await this.#inject({ kind: 'stopAgent', on: survivor!, forMs: 30_000 });
+    await this.#wait(unattendedMs);
   }
 
   #requestReplacement(node: string): void {

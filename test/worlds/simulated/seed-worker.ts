@@ -4,6 +4,7 @@
  */
 import { scenarios } from '../../scenarios/index.js';
 import { type PlantedBugOptions, plantedChangeBugs } from './change-bugs.js';
+import { plantedForcedBugs } from './forced-bugs.js';
 import { plantedMaintenanceBugs } from './maintenance-bugs.js';
 import { forgottenMemberEntryBug, plantedBugs, plantedScenarioBugs } from './planted-bugs.js';
 import { plantedDamageBugs, runDamageSeed } from './run-damage.js';
@@ -145,6 +146,7 @@ function plantedIn(name: string): PlantedBugOptions {
     plantedBugs[name] ??
     plantedMaintenanceBugs[name]?.plant ??
     plantedSlownessBugs[name]?.plant ??
+    plantedForcedBugs[name]?.plant ??
     plantedDamageBugs[name]?.plant;
   return parts === undefined ? (plantedChangeBugs[name] ?? {}) : { parts };
 }

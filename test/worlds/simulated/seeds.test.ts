@@ -9,6 +9,7 @@ import { expectNoFailures } from './expect-no-failures.js';
 import { faultPairJobs, scenarioJobs, seedJobs } from './jobs.js';
 import {
   damageSeedPrefix,
+  forcedSeedPrefix,
   maintenanceSeedPrefix,
   operatorSeedPrefixes,
   slownessSeedPrefix,
@@ -31,6 +32,8 @@ const maintenanceSeeds = 15;
 const slownessSeeds = 6;
 /** One seed for each way to receive a database. `npm run sim -- --damage` runs any number. */
 const damageSeeds = 7;
+/** Two seeds for each situation. `npm run sim -- --forced` runs any number. */
+const forcedSeeds = 14;
 const minutes = 60_000;
 
 describe('a cluster under random faults', () => {
@@ -55,6 +58,14 @@ describe('automatic maintenance', () => {
 describe('silent damage', () => {
   it('never makes the agents discard the last correct copy', { timeout: 40 * minutes }, async () => {
     await expectNoFailures(seedJobs(1, damageSeeds, undefined, damageSeedPrefix));
+  });
+});
+
+describe('a manual --force-new-cluster', () => {
+  it('never makes the agents discard the last copy of an acknowledged write', {
+    timeout: 40 * minutes,
+  }, async () => {
+    await expectNoFailures(seedJobs(1, forcedSeeds, undefined, forcedSeedPrefix));
   });
 });
 
