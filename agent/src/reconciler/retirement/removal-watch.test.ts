@@ -46,6 +46,7 @@ async function outcome(responses: Responses, given: Partial<typeof defaults> = {
 
 it.each<[string, Responses, string]>([
   ['both other members', [unlisted, unlisted], '0, 1'],
+  ['two of three other members', [unlisted, unlisted, 'error'], '0, 1'],
   ['three of four other members', [unlisted, 'error', unlisted, unlisted], '0, 2, 3'],
   [
     'the members of the restored cluster',
