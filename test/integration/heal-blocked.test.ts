@@ -1,6 +1,6 @@
-/** Healing that is blocked by a pause, by the minimum interval between repairs, or by an etcd that cannot start. */
+/** Healing that is blocked by a pause or by an etcd that cannot start. */
 import { once } from 'node:events';
-import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import type { RewrittenFile } from '@etcd-agent/protocol';
@@ -22,7 +22,7 @@ let world: HealingWorld;
 const quietMs = 5_000;
 
 beforeAll(async () => {
-  world = await HealingWorld.start({ version: rotatingEtcdVersion('3.3.25'), healing: { hold: '10m' } });
+  world = await HealingWorld.start({ version: rotatingEtcdVersion('3.3.25') });
   return () => world.close();
 });
 
@@ -48,30 +48,6 @@ test('a member wiped while healing is paused reports the pause, and rejoins afte
   );
   world.expectRepaired(node!, 'rejoinDataGone', oldId);
   expect((await world.cluster.must(['events', '-o', 'json'])).stdout).toContain('rejoinDataGone');
-});
-
-test('a member wiped again soon after a repair waits for the minimum repair interval, and is repaired once that is shortened', async () => {
-  // This is the node that the previous test repaired.
-  const node = world.nodes.find((each) =>
-    eventLines(each).some((line) => /^decided rejoinDataGone/.test(line)),
-  )!;
-  const oldId = await world.memberId(node);
-  await world.round(
-    async () => {
-      const mark = latestEventSequence(node);
-      await wipeDataDir(node, 'killed');
-      await waitForEvent(node, mark, /^waiting rejoinDataGone .*next repair in \d/);
-      await sleep(quietMs);
-      expect(eventLines(node, mark).filter((line) => !line.startsWith('waiting'))).toEqual([]);
-      const { topologyFile } = world.cluster;
-      const text = readFileSync(topologyFile, 'utf8');
-      expect(text).toContain('hold: 10m');
-      writeFileSync(topologyFile, text.replace('hold: 10m', 'hold: 0s'));
-      await world.cluster.must(['apply', '-f', topologyFile]);
-    },
-    { repaired: [node] },
-  );
-  world.expectRepaired(node, 'rejoinDataGone', oldId);
 });
 
 sampledTest(
@@ -112,7 +88,7 @@ sampledTest(
     const path = join(node!.confDir, 'etcd.conf');
     await cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'configuration management']);
     appendFileSync(path, 'ETCD_MAX_TXN_OPS="4321"\n');
-    // This is the only entry, although the agents wrote their files for the repairs and the new topology above.
+    // This is the only entry, although the agents wrote their files for the repair above.
     const row = { node: node!.name, path, count: 1, settings: ['ETCD_MAX_TXN_OPS'] };
     const rows = await rewrittenFiles();
     expect(rows).toMatchObject([{ ...row, restorePending: true, restartPending: false }]);

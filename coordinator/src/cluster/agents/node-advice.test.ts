@@ -33,12 +33,13 @@ test.each([
   ['startEtcd', 'mode', 'coordinator restart n2'],
   ['rejoinDataGone', 'mode', 'coordinator member replace n2'],
   ['rejoinDataGone', 'notFlapping', 'coordinator member replace n2'],
+  ['defragment', 'mode', expect.stringContaining('to enable healing')],
   ['rejoinDataGone', 'notPaused', 'to resume healing now: coordinator heal resume'],
-])('if %s is blocked by %s, the first step is "%s"', (rule, cause, step) => {
+])('if %s is blocked by %s, the first step fits both', (rule, cause, step) => {
   const policy = { ...healStatusOf('n0').policy!, mode: cause === 'mode' ? 'watch' : 'heal' } as const;
   const failed = healStatusOf('n2', { policy, waiting: [{ rule, cause, reason: '' }] });
   const [advice] = adviceForNodes([healStatusOf('n0', { policy }), failed], nodeAddresses(3));
-  expect(adviceStepTexts(advice!)[0]).toBe(step);
+  expect(adviceStepTexts(advice!)[0]).toEqual(step);
 });
 
 test('the advice for lost writes covers every member that has them', () => {

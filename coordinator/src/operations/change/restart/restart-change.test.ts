@@ -181,3 +181,12 @@ it.each([
     parts: { next: expect.stringContaining(command) },
   });
 });
+
+it.each<Partial<RestartRequest>>([{ nodes: ['n1', 'n2'] }, { canary: { node: 'n2', soakMs: 0 } }])(
+  'the request %j reports the unreachable agent that it needs',
+  async (request) => {
+    cluster.node('n1').isUp = false;
+    cluster.node('n2').isAgentUp = false;
+    await expect(cluster.run(changeOf(request))).rejects.toThrow(/^n2: /);
+  },
+);

@@ -118,9 +118,10 @@ describe('an upgrade from etcd 3.5 to 3.6', () => {
     [
       'a member fails during the snapshot',
       () =>
-        vi
-          .mocked(verification.verifyTakenSnapshot)
-          .mockImplementation(async () => node.set({ isUp: false }) as never),
+        vi.mocked(verification.verifyTakenSnapshot).mockImplementation(async () => {
+          node.set({ isUp: false });
+          return {} as never;
+        }),
       'no member can be stopped',
     ],
     [
