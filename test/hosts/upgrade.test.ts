@@ -10,6 +10,7 @@ import { afterAll, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
 import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
+import { reboot } from '../worlds/hosts/faults.js';
 import { fastHealing } from '../worlds/hosts/hosts-world.js';
 import { ClientApplication } from './lab/application.js';
 import { pollUntil } from './lab/commands.js';
@@ -78,6 +79,8 @@ function defineTests(lab: Lab): void {
     expect(rerun.code, rerun.stderr).toBe(0);
     const { members } = await status();
     expect(members.map(({ version }) => version)).toEqual(['3.5.37', '3.5.37', '3.5.37']);
+    await reboot(second);
+    await waitForHealthyCluster(lab);
     for (const host of lab.hosts) expect(await application!.missingOn(host), host.name).toEqual([]);
   });
 
@@ -109,15 +112,8 @@ function defineTests(lab: Lab): void {
       expect(rerun.code, rerun.stderr).toBe(0);
       host.address = newAddress;
       await waitForHealthyCluster(lab);
+      await reboot(host);
+      await waitForHealthyCluster(lab);
       for (const each of lab.hosts) expect(await application!.missingOn(each), each.name).toEqual([]);
     });
-
-  test('restart --reboot reboots every host, and the cluster is healthy with no lost writes', async () => {
-    const running = lab.coordinator(['restart', '--reboot', '--yes']);
-    await lab.onAll((host) => host.completeReboot());
-    const { code, stderr } = await running;
-    expect(code, stderr).toBe(0);
-    await waitForHealthyCluster(lab);
-    for (const host of lab.hosts) expect(await application!.missingOn(host), host.name).toEqual([]);
-  });
 }

@@ -25,14 +25,16 @@ export const slowThreshold = '60s';
 type Settings = Readonly<Record<string, string>>;
 
 /**
- * Runs `init` with the topology from `coordinator template`, extended with any other lab hosts. Uses ECDSA keys, which
- * are fast to generate, and the given `healing:` settings.
+ * Returns the topology from `coordinator template`, extended with any other lab hosts. Uses ECDSA keys, which are fast to
+ * generate, and the given `healing:` settings.
  */
+export async function labTopology(lab: Lab, healing: Settings = {}): Promise<string> {
+  return withSettings(await template(lab), { key: '{ algo: ecdsa, size: 256 }', ...healing });
+}
+
+/** Runs `init` with `labTopology`. */
 export async function initCoordinator(lab: Lab, healing: Settings = {}): Promise<void> {
-  await initialiseFrom(
-    lab,
-    withSettings(await template(lab), { key: '{ algo: ecdsa, size: 256 }', ...healing }),
-  );
+  await initialiseFrom(lab, await labTopology(lab, healing));
 }
 
 /** Runs `init` with a topology that has these nodes and settings, and ECDSA keys. */
@@ -53,7 +55,7 @@ export async function startAgents(lab: Lab, hosts = lab.hosts): Promise<string[]
   return tokens;
 }
 
-/** Bootstraps a cluster on all hosts. See `initCoordinator` for the topology. */
+/** Bootstraps a cluster on all hosts. See `labTopology` for the topology. */
 export async function createCluster(lab: Lab, settings: Settings = {}): Promise<void> {
   await initCoordinator(lab, settings);
   await startAgents(lab);

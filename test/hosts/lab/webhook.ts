@@ -7,7 +7,7 @@ import { listenOnFreePort, selfSignedCertificate } from '../../support/s3-fault-
 import { runDir, subnet } from './paths.js';
 import { relayIntoLab } from './relay.js';
 
-type Notification = Readonly<Record<'event' | 'status' | 'summary', string>>;
+type Notification = Readonly<Record<'key' | 'event' | 'status' | 'summary', string>>;
 
 export class WebhookReceiver {
   /** The `webhook` section of the topology. */
@@ -17,6 +17,12 @@ export class WebhookReceiver {
   readonly received: Notification[] = [];
   hangs = false;
   hungRequests = 0;
+
+  /** The keys of the problems that were reported and not resolved. */
+  get openAlerts(): string[] {
+    const latest = new Map(this.received.map(({ key, status }) => [key, status]));
+    return [...latest.keys()].filter((key) => latest.get(key) === 'firing');
+  }
 
   /** Returns a function that stops the receiver. */
   async start(): Promise<() => Promise<void>> {
