@@ -5,9 +5,12 @@ import type { GuardResult } from '../step.js';
 
 const dayMs = 24 * 60 * 60 * 1000;
 
-/** Whether an operator asked for this repair. Neither the limit nor watch mode applies to it. */
+/**
+ * Whether an operator asked for this repair, or for the join or restore that it completes.
+ * Neither the limit nor watch mode applies to it.
+ */
 export function isRequestedRepair({ rule }: { readonly rule: string }): boolean {
-  return rule === 'replaceMember' || rule === 'rejoinReplaced';
+  return rule === 'replaceMember' || rule === 'rejoinReplaced' || rule === 'rejoinFormer';
 }
 
 export function guardFlapping({ history, policy, wallMs, relapsedMs = wallMs }: ObservedState): GuardResult {

@@ -167,6 +167,11 @@ describe("an operator's request", () => {
     });
   });
 
+  it('to restore the cluster includes a node that returns later, also in watch mode', () => {
+    const restored = localNode({ clusterId: testMemberId(9) as never, previousIds: [clusterId] });
+    expect(outcome(observed({ ...stoppedState(), ...watching, localNode: restored }))).toBe('beginRepair');
+  });
+
   it('continues in watch mode, unlike an automatic repair', () => {
     expect(outcome(wipedState({ ...watching, journal: journal({ rule: 'replaceMember' }) }))).toBe(
       'removeMember',

@@ -2,7 +2,7 @@
 import { conditions, timers } from '@etcd-agent/protocol';
 import { type AlertRule, alertOf, joinLines, latestSampleExpr, type MetricSelectors } from './alert.js';
 
-const notRequested = 'rule!~"replaceMember|rejoinReplaced"';
+const notRequested = 'rule!~"replaceMember|rejoinReplaced|rejoinFormer"';
 
 export function healingAlerts({ agent }: MetricSelectors): AlertRule[] {
   return [
