@@ -303,7 +303,8 @@ wait_at_boot() {
 }
 
 obtain_verification() {
-    rm -f "$blocked"
+    # A start without data stays blocked. Without the file, a repair would take it for a running etcd and stop it.
+    has_data && rm -f "$blocked"
     resume_after_stop
     # The agent may replace a member that has no data, and the repair then shares this start.
     has_data || rm -f "$verified"
