@@ -197,6 +197,8 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     const shown = await systemctl.show(['LoadState']);
     if (typeof shown === 'string') throw new ServiceError('disable', shown, true);
     if (shown.get('LoadState') === 'masked') await removeWants();
+    // Monitoring would report the unit's last failure until the next boot.
+    await resetFailed();
   }
 
   /** Removes the .wants and .requires symlinks that `systemctl enable` creates. */

@@ -22,7 +22,7 @@ export const healingMethods = defineMethods({
     params: z.strictObject({}),
     result: z.strictObject({ memberId: hexIdSchema.nullable() }),
   },
-  /** Returns a digest of the committed raft entry at `index`, or null if the member's WAL does not have it. */
+  /** Returns a digest of the raft entry at `index`, or null if the member's WAL does not have it. */
   'peer.logEntry': {
     roles: ['peer'],
     params: z.strictObject({ index: z.int().min(1) }),
@@ -74,7 +74,7 @@ export const healingMethods = defineMethods({
     }),
   },
   /**
-   * Removes a member whose host is permanently lost. The same safety checks apply as for automatic repairs. Call this
+   * Removes a member whose host is permanently lost. The same quorum guards apply as for automatic repairs. Call this
    * on a node that runs a healthy voting member. If `dryRun` is true, only runs the checks and reports the results.
    */
   'member.remove': {
