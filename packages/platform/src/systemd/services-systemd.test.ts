@@ -428,7 +428,10 @@ test.each([
     const others = ['multi-user.target.wants/ssh.service', 'etcd.service.d/etcd.service'];
     for (const each of [...wants, ...others]) symlinkSync('/lib/systemd/system/gone.service', at(each));
     await services.disable();
-    expect(calls).toEqual(['disable --no-ask-password etcd.service']);
+    expect(calls).toEqual([
+      'disable --no-ask-password etcd.service',
+      'reset-failed --no-ask-password etcd.service',
+    ]);
     // systemctl removes the symlinks itself unless the unit is masked.
     const exists = (name: string) => lstatSync(at(name), { throwIfNoEntry: false }) !== undefined;
     expect(wants.map(exists)).toEqual([bySystemctl, bySystemctl]);
