@@ -252,7 +252,7 @@ class ForcedRun {
     for (const node of this.#others) this.lastCopy.movable.add(this.#dataOf(node));
   }
 
-  /** The shell's etcd has changed the WAL, which therefore contradicts the stop mark until the next boot. */
+  /** The simulated stop mark has only its first line, so any write by the shell's etcd contradicts it. */
   async #discardStopMark(): Promise<void> {
     if (this.#inShell !== undefined && this.cluster.waitingRules(this.#forced).includes('rejoinRolledBack'))
       await this.#inject({ kind: 'powerCut', on: this.#forced, forMs: 5_000 });

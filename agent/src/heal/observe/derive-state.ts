@@ -254,9 +254,7 @@ export function deriveDiskCheck(
     kind: 'checked',
     position,
     ...(damaged === undefined ? {} : { damaged }),
-    why: isCut
-      ? `${why}; WAL entries that were present earlier are now missing, or an etcd outside the service has run`
-      : why,
+    why: isCut ? `${why}; WAL entries that were present earlier are now missing` : why,
     forMs,
     remembered:
       highest === undefined ? undefined : { term: highest.term, index: highest.index, by: highest.by },

@@ -174,7 +174,7 @@ export class WalTracker {
 
   /**
    * Returns true if this member's WAL has lost entries that the agent saw earlier. Also returns true if the WAL is
-   * corrupt, because etcd cannot read past a corrupt record, or if it has changed since an operator stopped etcd.
+   * corrupt, because etcd cannot read past a corrupt record, or if it has lost data since an operator stopped etcd.
    */
   async isCut(dataDir: string, memberId: MemberId, isDamaged: boolean): Promise<boolean> {
     const { files, paths, machine } = this.host;

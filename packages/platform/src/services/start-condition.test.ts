@@ -301,6 +301,16 @@ describe.runIf(process.platform === 'linux')('starting a stopped etcd while the 
     },
   );
 
+  test('is left to the agent if an etcd outside the unit has appended to the WAL, which is no rollback', async () => {
+    const fixture = await stopped(({ write }) => write(segments[1]!, '\0\0padded'));
+    fixture.write(segments[1]!, 'appended');
+    expect(conditionBySystemd(fixture.unit)).toBe('unmet');
+    expect(await contradicts(fixture)).toBe(false);
+    cpSync(fixture.at('older'), fixture.wal(), { recursive: true });
+    fixture.write(segments[1]!, 'appended to an older copy, and therefore longer');
+    expect(await contradicts(fixture)).toBe(true);
+  });
+
   test('is refused on an older WAL copy that lacks the last write, until the current WAL is restored', async () => {
     const fixture = await stopped();
     const { unit, at, wal } = fixture;

@@ -156,6 +156,12 @@ fingerprint() (
     echo $(cat /proc/sys/kernel/random/boot_id) $dir $sum *.wal
 )
 
+# Prints the second line of the stop mark.
+written_bytes() {
+    for newest in "$wal_dir"/*.wal; do true; done
+    echo $(tr -d '\\000' <"$newest" | wc -c) $(tr -d '\\000' <"$newest" | sha1sum)
+}
+
 # Succeeds if the disk is verified, and the WAL still contains the position that the agent last recorded.
 matches_wal_mark() (
     test -e "$verified" || exit 1
@@ -230,7 +236,7 @@ resume_after_stop() {
     test -e "$suspended" && test "$ETCD_DATA_DIR" = "$data_dir" || return
     test "\${ETCD_WAL_DIR:-$ETCD_DATA_DIR/member/wal}" -ef "$wal_dir" || return
     is_configuration_unchanged || ! agent_runs || return
-    sum=$(fingerprint) && test "$sum" = "$(cat "$stop_mark")" && mv "$suspended" "$verified"
+    sum=$(fingerprint) && test "$sum" = "$(head -n 1 "$stop_mark")" && mv "$suspended" "$verified"
 }
 
 # Ends the verification if the database has been damaged since the agent last started etcd. The agent then decides.
@@ -389,8 +395,8 @@ after_stop() {
     test -z "$EXIT_CODE" || touch "$database_unchecked"
     if test -n "$EXIT_CODE" && matches_wal_mark; then
         if systemctl list-jobs --no-legend etcd.service | grep -qE ' (stop|restart) '; then
-            sum=$(fingerprint) && echo "$sum" >"$stop_mark.new" && mv "$stop_mark.new" "$stop_mark" &&
-                mv "$verified" "$suspended"
+            sum=$(fingerprint) && { echo "$sum"; written_bytes; } >"$stop_mark.new" &&
+                mv "$stop_mark.new" "$stop_mark" && mv "$verified" "$suspended"
         else
             case "$SERVICE_RESULT" in signal | exit-code | core-dump | oom-kill | watchdog) return ;; esac
         fi
