@@ -247,3 +247,18 @@ test('a unit that is slow to stop after a crash is started even if the agent als
   await tick();
   expect(started).toEqual(['bound', 'requires']);
 });
+
+test.each([
+  ['etcd has just exited', 'deactivating', 'pending'],
+  ['an operator has stopped it since etcd restarted', 'active', 'none'],
+])(
+  'if a bound unit is already down because %s, and etcd is %s, its restart is: %s',
+  async (_, kind, restart) => {
+    const { tracker, states, facts, restarts } = await host();
+    states.bound = 'stopped';
+    Object.assign(facts, { wasUpAtExit: true });
+    const services = { observe: async () => ({ kind }), async stop(_deadlineMs) {} } as ServiceManager;
+    await tracker().wrap(services).stop(0);
+    expect((await restarts())[0]).toBe(restart);
+  },
+);

@@ -60,7 +60,7 @@ export class DependentTracker implements DependentServices {
 
   /** Returns a service manager that records the running units before it stops or kills etcd. */
   wrap<S extends ServiceManager>(services: S): S {
-    const record = () => this.tolerate(() => this.recordStop());
+    const record = () => this.tolerate(() => this.recordStop(services));
     return {
       ...services,
       stop: (deadlineMs: number) => record().then(() => services.stop(deadlineMs)),
@@ -105,10 +105,15 @@ export class DependentTracker implements DependentServices {
     });
   }
 
-  private async recordStop(): Promise<void> {
-    for (const { name, isUp, isBound } of await this.observe()) {
+  private async recordStop(services: ServiceManager): Promise<void> {
+    const units = await this.observe();
+    // etcd may have just exited by itself. The stop then cancels the restart that would have started its bound units.
+    const hasExited =
+      units.some(({ wasUpAtExit }) => wasUpAtExit) && (await services.observe()).kind !== 'active';
+    for (const { name, isUp, isBound, wasUpAtExit } of units) {
+      const followsEtcd = isBound && (isUp || (wasUpAtExit && hasExited));
       const phase = this.tracked.get(name)?.phase;
-      if (phase === 'stopped' || phase === 'starting' || (isUp && isBound)) this.enter(name, 'stopped');
+      if (phase === 'stopped' || phase === 'starting' || followsEtcd) this.enter(name, 'stopped');
       else if (isUp) this.enter(name, 'unaffected');
       else if (phase === 'failed') this.tracked.delete(name);
     }
