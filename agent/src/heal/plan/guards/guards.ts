@@ -289,8 +289,16 @@ export function guardFailureCause(failed: readonly GuardResult[]): WaitCause {
   return (failed.find(({ guard }) => !passing.includes(guard)) ?? failed[0])?.guard ?? 'quorum';
 }
 
+/** Describes a member that can never start, usually because of a typo in `etcdctl member add`. */
+export function describeStray({ id, node, started, peerURLs }: ClusterMember): string | undefined {
+  if (node !== '' || started) return undefined;
+  return `${id} has the peer URL ${peerURLs.join()}, which belongs to no node; to remove it: etcdctl member remove ${id}`;
+}
+
 function inFlight(joining: readonly ClusterMember[]): GuardResult {
-  const names = joining.map(({ id, node, role }) => `${node || id} (${role})`).join(', ');
+  const names = joining
+    .map((member) => describeStray(member) ?? `${member.node || member.id} (${member.role})`)
+    .join(', ');
   return view(
     'nothingInFlight',
     joining.length === 0,

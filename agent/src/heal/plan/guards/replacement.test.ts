@@ -198,6 +198,18 @@ describe.each<[string, Facts]>([
   const added = { cluster: cluster([0, 1], [0, 1], { members }) };
   const starting = { service: { ...wiped.service, isStartWaiting: true } };
 
+  it.each([9_000, 90_000])('names a mistyped peer URL after %i ms', (removedMs) => {
+    const typo = member(7, { node: '', started: false, peerURLs: ['https://10.0.0.2:2830'] });
+    const mistyped = cluster([0, 1], [0, 1], { members: [member(0), member(1), typo] });
+    const { waiting } = planHeal({
+      ...wiped,
+      ...starting,
+      cluster: mistyped,
+      durations: { removed: removedMs, dataGone: 5_000 },
+    });
+    expect(waiting.at(-1)?.reason).toMatch(/:2830.*etcdctl member remove 0+7/);
+  });
+
   it('is left alone until the member has been added and a start is requested', () => {
     for (const more of [{}, added, starting]) expect(outcome({ ...wiped, ...more })).toBe('rejoinRemoved');
     expect(outcome({ ...wiped, ...added, ...starting })).toBe('beginRepair');

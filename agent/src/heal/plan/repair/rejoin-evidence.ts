@@ -15,7 +15,12 @@ import {
   localMemberId,
   previousClusterReason,
 } from '../conditions.js';
-import { isManualJoinWaiting, localMemberEntry, voterCountsWithout } from '../guards/guards.js';
+import {
+  describeStray,
+  isManualJoinWaiting,
+  localMemberEntry,
+  voterCountsWithout,
+} from '../guards/guards.js';
 import { compareLogIfDue } from '../guards/last-copy.js';
 import type { ObservedState } from '../observed-state.js';
 import { blockOutcome, type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
@@ -293,13 +298,15 @@ function awaitManualRejoin(observed: ObservedState): HealOutcome | undefined {
   if (removedMs === undefined || observed.localNode.removedBy !== undefined) return undefined;
   const inMs = observed.policy.removedMs - removedMs;
   if (inMs <= 0 || isReplacementRequested(observed)) return undefined;
+  const members = observed.cluster.kind === 'known' ? observed.cluster.members : [];
+  const [stray] = members.flatMap((member) => describeStray(member) ?? []);
   const isAutomatic = observed.pause === undefined && observed.policy.mode === 'heal';
   const next = isAutomatic
     ? `this node will rejoin in ${formatDuration(inMs)}`
     : `it does not rejoin automatically ${observed.pause === undefined ? 'in watch mode' : 'during the pause'}`;
   return blockOutcome(
     'rejoinRemoved',
-    `member ${localMemberId(observed)} is no longer in the member list; ${next}`,
+    `member ${localMemberId(observed)} is no longer in the member list; ${stray ?? next}`,
     { removedMs },
   );
 }
