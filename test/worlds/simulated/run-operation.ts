@@ -74,7 +74,9 @@ export async function runOperation(
     observer: invariants.observer,
     onAction: (node, action) => {
       if (watch.onAction(node, action)) invariants.onAction(node, action);
-      if (action.kind === 'stopEtcd') etcdStops += 1;
+      // A removed member may or may not have exited by itself when its node retires.
+      const isLeaving = node === targetNode && kind === 'replace';
+      if (action.kind === 'stopEtcd' && !isLeaving) etcdStops += 1;
       keep();
     },
   });

@@ -104,6 +104,7 @@ export const agentFiles = {
     'new-coordinator.json',
     'replaced-backups.json',
     'reserve',
+    'retirement.json',
     'scrub.json',
     'served-version',
     'snapshot-history.json',

@@ -66,7 +66,8 @@ export class HazardNode extends StepFixture {
       this.healer.onAssessment = () =>
         ++rounds < roundsMax && !this.hasStarted ? this.healer.wake() : resolve();
       this.healer.start();
-    }).finally(() => this.healer.close());
+    });
+    await this.healer.close();
   }
 
   call<M extends keyof AgentMethods>(method: M, params: RpcParams<AgentMethods, M>): Promise<unknown> {
