@@ -170,6 +170,6 @@ function startRefusal({ node }: MemberSpec, why: string, database: DatabaseFacts
   return new Fault(
     'refused',
     `cannot start ${node} with its existing data: ${database?.kind === 'damaged' ? damageRefusal(database) : why}`,
-    `coordinator explain ${node}`,
+    `coordinator explain ${node}   # shows whether the agent is replacing the member`,
   );
 }

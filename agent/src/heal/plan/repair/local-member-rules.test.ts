@@ -460,3 +460,11 @@ describe('an etcd that keeps crashing for a reason unrelated to its data', () =>
     expect(waitOf(crashing({ exits: damaged }))).toBeUndefined();
   });
 });
+
+it('in watch mode, no restart is announced after a manual stop', () => {
+  const stopped = stoppedState({ kind: 'inactive', stoppedCleanly: true, forMs: 1 });
+  expectWaiting(
+    observed({ ...stopped, policy: { ...observed().policy, mode: 'watch' } }),
+    /manually; healing.mode is watch/,
+  );
+});

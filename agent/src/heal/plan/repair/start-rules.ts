@@ -57,7 +57,10 @@ export function startEtcdRule(observed: ObservedState): HealOutcome {
       'startEtcd/masked',
       `etcd.service is ${service.kind === 'masked' ? 'masked' : 'disabled'}`,
     );
-  if (isManuallyStopped(observed) && service.forMs < policy.stoppedMs)
+  const isRecentStop = isManuallyStopped(observed) && service.forMs < policy.stoppedMs;
+  if (isRecentStop && policy.mode === 'watch' && !service.isStopPlanned)
+    return blockOutcome('startEtcd/mode', 'etcd was stopped manually; healing.mode is watch');
+  if (isRecentStop)
     return blockOutcome(
       service.isStopPlanned ? 'startEtcd' : 'startEtcd/stoppedByHand',
       `etcd was stopped ${service.isStopPlanned ? 'for a planned operation' : 'manually'}; starting it again in ${formatDuration(policy.stoppedMs - service.forMs)}`,
