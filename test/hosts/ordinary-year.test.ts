@@ -63,7 +63,10 @@ function defineTests(lab: Lab): void {
     const nodes = hosts.map(({ name, address }) => ({ name, address }));
     writeFileSync(file, topology.replace(/^nodes:\n( .*\n)+/m, `nodes: ${JSON.stringify(nodes)}\n`));
     const install = ['--package', (await agentPackage()).deb, '--ssh-config', sshConfig];
-    await lab.expect(0, 'apply', '-f', file, '--converge', '--yes', ...install, ...options);
+    const args = ['apply', '-f', file, '--converge', '--yes', ...install, ...options];
+    // An upgrade saves its snapshot in the working directory.
+    const { code, stdout, stderr } = await lab.coordinator(args, { cwd: runDir });
+    expect(code, stderr + stdout).toBe(0);
   }
 
   async function changeNodes(hosts: readonly LabHost[]): Promise<void> {
