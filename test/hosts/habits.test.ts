@@ -6,7 +6,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { rotatingVariant } from '../support/rotation.js';
 import { sleep } from '../support/wait.js';
 import { ClientApplication } from './lab/application.js';
-import { pollUntil } from './lab/commands.js';
+import { pollUntil, pollUntilMatches } from './lab/commands.js';
 import type { LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
@@ -218,5 +218,21 @@ function defineTests(lab: Lab): void {
       `rm ${dropIn}; systemctl daemon-reload; systemctl reset-failed etcd; systemctl restart etcd`,
     );
     await expectIntact();
+  });
+
+  test('after --force-new-cluster in a shell, the unit starts again, and the operator can keep that side', async () => {
+    await lab.expect(0, 'heal', 'pause', '--for', '1h', '--reason', 'manual recovery');
+    await etcd2.must('systemctl', 'stop', 'etcd');
+    for (let writes = 0; writes < 5; writes += 1) await application.waitForWrite(etcd0);
+    await etcd2.sh(
+      'systemd-run --unit forced -p EnvironmentFile=/etc/etcd/etcd.conf etcd --force-new-cluster',
+    );
+    for (const host of [etcd0, etcd1])
+      await pollUntilMatches(/only copy/, async () => (await lab.coordinator(['explain', host.name])).stdout);
+    await etcd2.sh('systemctl stop forced && systemctl start etcd');
+    await lab.expect(0, 'heal', 'resume');
+    await lab.expect(3, 'status');
+    for (const { name } of [etcd0, etcd1]) await lab.expect(0, 'member', 'replace', name, '--yes');
+    expect((await waitForHealthyCluster(lab)).etcd2).toBe(ids.etcd2);
   });
 }
