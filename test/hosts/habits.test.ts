@@ -229,6 +229,8 @@ function defineTests(lab: Lab): void {
     );
     for (const host of [etcd0, etcd1])
       await pollUntilMatches(/only copy/, async () => (await lab.coordinator(['explain', host.name])).stdout);
+    // The agent checks the WAL while the other etcd is still writing to it.
+    await sleep(stoppedMs + 5_000);
     await etcd2.sh('systemctl stop forced && systemctl start etcd');
     await lab.expect(0, 'heal', 'resume');
     await lab.expect(3, 'status');

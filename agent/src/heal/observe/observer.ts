@@ -97,6 +97,7 @@ export class Observer {
   private readonly clients: EtcdClients;
   private readonly dns: DnsWatch;
   private wasRemoved = false;
+  private wasStartWaiting = false;
   private readonly backgroundProbe: BackgroundProbe;
   private readonly rows: MemberRecordCheck;
   private readonly votes: VoteRecords;
@@ -308,6 +309,9 @@ export class Observer {
     const service = await this.service.observe(state, spec, nowMs);
     // A playbook may have rewritten etcd.conf just before it requested the start.
     if (service.kind === 'conditionFailed') this.files.forget();
+    // The operator may have changed the data since the last check.
+    if (service.isStartWaiting && !this.wasStartWaiting) this.log.forget();
+    this.wasStartWaiting = service.isStartWaiting === true;
     const [data, files] = await Promise.all([
       dataDirFacts(watched, spec, record, memory, journal !== undefined),
       this.files.read(watched, spec, nowMs),
