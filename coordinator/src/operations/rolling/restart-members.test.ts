@@ -53,6 +53,18 @@ it('without quorum, the failed members restart together and a new peer URL is se
   expect(cluster.history).toEqual(['repair n1', 'repair n2', 'readdress n1']);
 });
 
+it('a member whose agent refuses because the quorum has just returned is restarted after the others', async () => {
+  for (const name of ['n1', 'n2']) cluster.node(name).isUp = false;
+  const { handlers } = cluster.node('n0');
+  handlers['etcd.restart'] = async () => {
+    delete handlers['etcd.restart'];
+    await expect.poll(() => cluster.history).toContain('repair n2');
+    return { restarted: false, guards: [failedGuard('notLeader')] };
+  };
+  await restart({ topology: tuned });
+  expect(cluster.history).toEqual(['repair n1', 'repair n2', 'elect n1', 'restart n0']);
+});
+
 it('the agent may interrupt the service if a failed node is bypassed or only two members remain', async () => {
   cluster.node('n2').isUp = false;
   await restart({ nodes: ['n1'], bypassed: ['n2'] });

@@ -92,7 +92,7 @@ export async function restartMembers(context: CommandContext, options: RollingRe
     await operation.step(`restart ${repaired.join(', ')}`, () => rollout.restart(down, first!));
 
   const dependents = await createDependentUnitGate(context, options.connections.links);
-  const healthy = nodes.filter((node) => !repaired.includes(node));
+  const healthy = nodes.filter((node) => !repaired.includes(node) || rollout.postponed.has(node));
   const rest = healthy.filter((node) => node !== canary?.node);
   const restart = async (members: readonly string[], later: readonly string[]) => {
     if (members.length === 0) return;
@@ -133,6 +133,8 @@ export async function restartMembers(context: CommandContext, options: RollingRe
 }
 
 class Rollout {
+  /** Members that recovered before their turn among the failed ones, and still need a rolling restart. */
+  readonly postponed = new Set<string>();
   private readonly quotaBytes: number;
   /** The alarms that were active before the first restart. */
   private knownAlarms: readonly string[] | undefined;
@@ -181,13 +183,13 @@ class Rollout {
       await this.updateEntries(members, state);
       await this.updateRevocations(members.map(({ node }) => node));
       isRequested = true;
-      const [after] = await Promise.all(members.map((member) => this.restartOne(member)));
+      const [after] = await Promise.all(members.map((member) => this.restartOrPostpone(member)));
       // Retry the peer URL update, in case the cluster had no quorum before the restart.
       await this.updateEntries(members, after!);
       if (topology !== undefined)
         await completeMemberUpdate(
           this.stored,
-          members.map(({ node }) => node),
+          members.map(({ node }) => node).filter((node) => !this.postponed.has(node)),
         );
       await this.reload();
       return after!;
@@ -210,6 +212,21 @@ class Rollout {
       if (now.members.some(({ healthy }) => healthy))
         await updateMemberPeerURL(now, { ...address, peerURL }, this.stored.credentials);
       throw error;
+    }
+  }
+
+  /** Another member's restart can restore the quorum first. The agent then refuses to stop a member that serves again. */
+  private async restartOrPostpone(member: MemberState): Promise<ClusterState> {
+    this.postponed.delete(member.node);
+    try {
+      return await this.restartOne(member);
+    } catch (error) {
+      if (member.healthy || !(error instanceof RestartRejected) || error.parts.exit !== 'refused')
+        throw error;
+      const state = await this.observe();
+      if (!state.members.some(({ node, healthy }) => node === member.node && healthy)) throw error;
+      this.postponed.add(member.node);
+      return state;
     }
   }
 
