@@ -230,18 +230,8 @@ const blockers: readonly ((state: ObservedState) => Partial<ObservedState>)[] = 
   () => ({ cluster: { kind: 'unknown', why: 'no leader', responding: 1 } }),
   () => ({ hashes: { kind: 'disputed', groups: [[testMemberId(0)], [testMemberId(2)]], copies: [] } }),
   () => ({ hashes: { kind: 'differ', others: [testMemberId(0)], agreeing: 2 } }),
-  () => ({
-    ...stoppedState(),
-    disk: {
-      kind: 'checked',
-      position: undefined,
-      remembered: undefined,
-      why: '',
-      behind: false,
-      forMs: 0,
-      comparison: { hadQuorum: true, lostWrites: 'the logs conflict' },
-    },
-  }),
+  () => ({ ...stoppedState(), log: { kind: 'lost', why: 'the logs conflict', override: '', forMs: 0 } }),
+  () => ({ ...stoppedState(), log: { kind: 'silent', forMs: 0 }, durations: { removed: 60_000 } }),
   () => ({ divergence: { skipsPermissions: true, isUnverified: true, revisions: 'etcd0 is ahead' } }),
   () => ({ fencedBy: 9 }),
   () => ({ isReenrolled: true, peers: [unreachablePeer(0), unreachablePeer(1)] }),
@@ -347,6 +337,8 @@ describe('the healing plan for any generated cluster state', () => {
     const notPlanned = ['stopFormer', 'oldEntryGone', 'turn', 'rolledBack', 'dependentUnits'];
     notPlanned.push('diskStalled', 'hostCloned');
     notPlanned.push('backupDamaged', 'backupReplaced', 'stateFileDamaged');
+    // Only older agents report this cause.
+    notPlanned.push('coolDown');
     // These states have unlimited inodes. disk-rules.test.ts covers that cause.
     notPlanned.push('noInodes');
     // These states have no maintenance policy. maintenance-rules.test.ts has a case for each of its names.
