@@ -155,6 +155,7 @@ test('maintenance guides: space is freed, healing is paused, and a member is rem
   await runDocumented('check');
   await runDocumented('member move-leader etcd1');
   await runDocumented('restart', yes);
+  await runDocumented('restart etcd1', yes);
   await runDocumented('restart --pending', yes);
   await runDocumented('quota set 4GiB', yes);
   expect((await world.cluster.must(['topology'])).stdout).toContain('quotaBackendBytes: 4294967296');

@@ -74,7 +74,7 @@ export const healingMethods = defineMethods({
     }),
   },
   /**
-   * Removes a member whose host is permanently lost. The same quorum guards apply as for automatic repairs. Call this
+   * Removes a member whose host is permanently lost. The same safety checks apply as for automatic repairs. Call this
    * on a node that runs a healthy voting member. If `dryRun` is true, only runs the checks and reports the results.
    */
   'member.remove': {
@@ -83,7 +83,7 @@ export const healingMethods = defineMethods({
     result: z.strictObject({ guards: z.array(guardResultViewSchema).max(20), removed: z.boolean() }),
   },
   /**
-   * Asks the agent to replace the local etcd member, even if the member is healthy. The same safety checks apply as for
+   * Asks the agent to replace the local etcd member, even if the member is healthy. The same quorum guards apply as for
    * automatic repairs. Returns once the request is accepted, without waiting for the replacement.
    */
   'member.replace': {
