@@ -47,6 +47,7 @@ class Member extends FakeCluster {
   hasTrial = false;
   isRebootQueued = false;
   trialMs = 0;
+  readonly gate = { refuseKnownHazards: vi.fn() };
 
   /** Returns the names of the failed guards. */
   async restart(request: Request = {}): Promise<string[]> {
@@ -71,7 +72,7 @@ class Member extends FakeCluster {
     const versionBlocker = async (version: string) => (version === '3.4.0' ? 'too old' : undefined);
     const { guards, restarted } = await guardedRestart(
       { clock: this.clock, services: { kind: this.serviceManager, stop: () => stop('stop') } } as never,
-      { mutex, healer: { ...this.healer, versionBlocker } } as never,
+      { mutex, healer: { ...this.healer, versionBlocker, gate: this.gate } } as never,
       { by: 'ann', generation: 1, ...request },
     );
     expect(this.stops).toHaveLength(restarted ? 1 : 0);
@@ -181,6 +182,13 @@ test('before a reboot, etcd is stopped under the lock', async () => {
   const member = new Member();
   await member.restart({ host: true });
   expect(member).toMatchObject({ stops: [{ action: 'stop', lock }], isRebootQueued: true });
+});
+
+test('a reboot is refused if etcd could not start again on its data', async () => {
+  const member = new Member();
+  member.gate.refuseKnownHazards.mockRejectedValue(new Error('the database is damaged'));
+  await expect(member.restart({ host: true })).rejects.toThrow('the database is damaged');
+  expect(member).toMatchObject({ stops: [], isRebootQueued: false });
 });
 
 test('without systemd, a reboot is refused before etcd is stopped', async () => {

@@ -59,8 +59,10 @@ export async function guardedRestart(
     // Stop etcd before releasing the cluster lock, so that the next agent to acquire the lock sees that this member is
     // down.
     try {
-      if (wholeHost) await host.services.stop(deadlineMs);
-      else await restartEtcd(host, reconciler, (await healer.spec())!, { binary: program, deadlineMs });
+      if (wholeHost) {
+        await healer.gate.refuseKnownHazards('plannedRestart', evaluation.spec);
+        await host.services.stop(deadlineMs);
+      } else await restartEtcd(host, reconciler, (await healer.spec())!, { binary: program, deadlineMs });
     } catch (error) {
       await healer.events.record('failed', 'restartEtcd', `the restart failed: ${(error as Error).message}`);
       throw error;
