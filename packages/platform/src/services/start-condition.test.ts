@@ -6,6 +6,7 @@ import {
   closeSync,
   cpSync,
   existsSync,
+  linkSync,
   mkdirSync,
   openSync,
   readFileSync,
@@ -164,6 +165,16 @@ test("a restart without a WAL waits for the agent's repair, or fails with the ag
   expect(message).not.toContain('systemctl start etcd-agent');
   const repairs = 'touch "$first_start_permit"; echo boot >"$verified"; rm "$blocked"';
   expect(conditionBySystemd(unit, { AGENT: 'active', WHILE_WAITING: repairs })).toBe('met');
+});
+
+test('a repeated start without a WAL stays marked as blocked, so that a repair does not stop it', () => {
+  const { unit, at, wal } = world();
+  rmSync(wal(), { recursive: true });
+  writeFileSync(at('start-blocked'), '');
+  // A marker that is deleted and created again would no longer share this link.
+  linkSync(at('start-blocked'), at('link'));
+  expect(conditionBySystemd(unit)).toBe('unmet');
+  expect(readFileSync(at('link'), 'utf8')).toContain('there is no write-ahead log');
 });
 
 test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
