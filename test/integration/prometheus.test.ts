@@ -150,7 +150,7 @@ describe.runIf(needs('prometheus'))('Prometheus with the exported files', () => 
       const present = selector
         .replace('location="offsite"', 'location="local"')
         .replace('member_slow_latency_seconds', 'member_delay_seconds')
-        .replace(/rule[!=]~"[^"]*"/, 'rule="quorumLost"');
+        .replace(/(?<=repair_blocked.*)rule[!=]~"[^"]*"/, 'rule="quorumLost"');
       expect.soft(await prometheus.query(`count_over_time(${present}[30m])`), present).not.toEqual([]);
     }
   });
