@@ -46,6 +46,7 @@ it.each([
   ['has every entry', ['a', 'b', 'c'], ['a', 'b', 'c', 'd'], 2, 'matches'],
   ['lacks an entry after the stored commit index', ['a', 'b', 'c'], ['a', 'b', 'x'], 2, 'inconclusive'],
   ['lacks only an uncommitted empty entry', ['a', 'b', ''], ['a', 'b', 'x'], 2, 'matches'],
+  ['has a committed empty entry', ['a', 'b', ''], ['a', 'b', ''], 3, 'matches'],
   ['lacks a committed empty entry', ['a', 'b', ''], ['a', 'b', 'x'], 3, 'lost'],
   ['has the same empty entry after another write', ['a', 'b', ''], ['a', 'x', ''], 3, 'lost'],
   ['has not stored that its last entry is committed', ['a', 'b', 'c'], ['a', 'b', 'c'], 3, 'matches'],
@@ -135,6 +136,20 @@ it('a finding survives an agent restart, but applies only to the same cluster, m
   expect(await findStored(restarted, spec, 5)).toBeUndefined();
   for (const change of [{ memberId: testMemberId(7) }, { cluster: { ...spec.cluster, clusterId: 'other' } }])
     expect(await findStored(restarted, { ...spec, ...change }, 4)).toBeUndefined();
+});
+
+it('a match is not reused for another WAL position, or after etcd has run', async () => {
+  await find(2);
+  responses = { etcd0: 'different' };
+  expect(await find(3)).toMatch('another entry');
+  check.forget();
+  expect(check.facts(node.spec).kind).toBe('notCompared');
+});
+
+it('a finding ends when the data has been replaced', async () => {
+  await find(4);
+  await check.clear();
+  expect(await findStored(check, node.spec, 4)).toBeUndefined();
 });
 
 it('a finding that cannot be saved is kept in memory', async () => {

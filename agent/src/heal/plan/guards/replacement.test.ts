@@ -1,4 +1,5 @@
 /** The guards that every replacement passes, whichever rule calls for it. */
+
 import { describe, expect, it } from 'vitest';
 import type { LogComparison, ObservedState } from '../observed-state.js';
 import { planHeal } from '../plan-heal.js';
@@ -8,12 +9,14 @@ import {
   journal,
   member,
   observed,
+  peer,
   stoppedState,
   testMemberId,
   unreachablePeer,
   wipedState,
 } from '../testdata/observed-states.js';
 import { dataDirFacts, localNode, plannedStep } from '../testdata/plan-assertions.js';
+import { failedGuards, repairStartGuards } from './guards.js';
 import { describeLoss } from './last-copy.js';
 
 type Facts = Partial<ObservedState>;
@@ -75,6 +78,61 @@ describe.each<[string, Facts]>([
   });
 });
 
+it('a member that responds but does not serve is compared', () => {
+  const own = { ...observed().own, healthy: false };
+  expect(outcome(observed({ order, own, log: { kind: 'notCompared' } }))).toBe('compareLog');
+});
+
+it.each<[string, object, boolean]>([
+  ['no majority is independent', { hashes: { kind: 'disputed' } }, true],
+  ['the revisions differ', { divergence: { revisions: [] } }, true],
+  ['the majority may be wrong', { hashes: { kind: 'differ' }, divergence: { isUnverified: true } }, true],
+  ['a sound majority has outvoted the member', { hashes: { kind: 'differ' } }, false],
+  ['no difference is known', { divergence: { isUnverified: true } }, false],
+])('if %s (%j), a replacement states that it discards other keys: %s', (_, facts, isStated) => {
+  expect(describeLoss(observed(facts))?.includes('different keys') ?? false).toBe(isStated);
+});
+
+describe('no replacement starts, even on request,', () => {
+  const failed = (facts: Facts) => {
+    const replacement = { rule: 'replaceMember', oldId: testMemberId(2), alarmed: false } as const;
+    return failedGuards(repairStartGuards(wipedState(facts), replacement)).map(({ guard }) => guard);
+  };
+  const walDisk = (freeBytes: number, unmounted?: string) => ({
+    data: dataDirFacts({ walDisk: { freeBytes, unmounted } }),
+  });
+  const oneDown = { cluster: cluster([0, 1, 2, 3, 4], [0, 1, 3]) };
+  const withLearner = [member(0), member(1), member(2), member(3), member(4, { role: 'learner' })];
+
+  it.each<[string, Facts, string]>([
+    ['the unit is missing', stoppedState({ kind: 'missing' }), 'service'],
+    ['the unit is masked', stoppedState({ kind: 'masked' }), 'service'],
+    ['the TLS files are lost', { files: { kind: 'lost', why: '' } }, 'files'],
+    ['the state directory is full', { localNode: localNode({ stateBytes: 1 }) }, 'journalRoom'],
+    ['the WAL disk is full', walDisk(1), 'room'],
+    ['the WAL disk is not mounted', walDisk(2 ** 40, 'not mounted'), 'otherDisk'],
+    [
+      'a needed voter is being defragmented',
+      { cluster: cluster([0, 1, 2], [0, 1], { defragmenting: [testMemberId(0)] }) },
+      'quorum',
+    ],
+    [
+      'only a learner would complete the quorum',
+      { cluster: cluster([], [0, 1, 4], { members: withLearner }) },
+      'quorum',
+    ],
+    ['a voter is down and will not be replaced', { ...oneDown, peers: [peer(4)] }, 'forecast'],
+    [
+      "that voter's repair is paused",
+      { ...oneDown, peers: [peer(4, { intent: 'rejoin', paused: true })] },
+      'forecast',
+    ],
+  ])('if %s', (_, facts, guard) => {
+    expect(failed(walDisk(2 ** 40))).toEqual([]);
+    expect(failed(facts)).toContain(guard);
+  });
+});
+
 it('a wait for silent agents is not interrupted by further comparisons', () => {
   const peers = [unreachablePeer(0), unreachablePeer(1)];
   expect(outcome(observed({ ...stoppedState(), ...removed, peers, log: logOf('silent', 60_000) }))).toBe(
@@ -115,6 +173,7 @@ it.each<[LogComparison, Parameters<typeof journal>[0], object]>([
   [logOf('silent'), {}, { kind: 'quarantineData', keep: true }],
   [logOf('inconclusive'), { joining: true }, { kind: 'quarantineData' }],
   [lost, {}, { kind: 'abandonRepair' }],
+  [lost, { rule: 'replaceMember', joining: true }, { kind: 'quarantineData', keep: true }],
   [lost, { rule: 'replaceMember' }, { kind: 'quarantineData', keep: true }],
 ])('before the data moves, the log %j and the journal %j lead to %j', (log, change, step) => {
   expect(plannedStep(observed({ ...stoppedState(), ...removed, log, journal: journal(change) }))).toEqual(
@@ -173,9 +232,8 @@ describe("an operator's request", () => {
   });
 
   it('continues in watch mode, unlike an automatic repair', () => {
-    expect(outcome(wipedState({ ...watching, journal: journal({ rule: 'replaceMember' }) }))).toBe(
-      'removeMember',
-    );
+    for (const rule of ['replaceMember', 'rejoinReplaced'] as const)
+      expect(outcome(wipedState({ ...watching, journal: journal({ rule }) }))).toBe('removeMember');
     expect(outcome(wipedState({ ...watching, journal: journal() }))).toBe('mode');
   });
 
