@@ -125,8 +125,10 @@ for (const phase of ['Configure ', 'Check ']) {
       expect(injected, describeOutcome(outcome)).toBe(true);
       expect(outcome.code, describeOutcome(outcome)).not.toBe(0);
       expectExit(outcome, outcome.code ?? 0, 'etcd1', 'next:');
-      // Either the request times out, or missed pings close the link first.
-      expect(outcome.stderr).toMatch(/\w+\.\w+ timed out after \d+ ms|the connection was closed \(code/);
+      // Either the request times out, or missed pings close the link first. A repeatable request then reconnects.
+      expect(outcome.stderr).toMatch(
+        /(\w+\.\w+|cannot reconnect: the handshake) timed out after \d+ ms|the connection was closed \(code/,
+      );
       expect(outcome.signal).toBeNull();
       const node = cluster.nodes[1]!;
       node.resumeAgent();
