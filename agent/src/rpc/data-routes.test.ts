@@ -69,17 +69,7 @@ const routes: [name: string, reason: UseReason, Route][] = [
       await node.call('etcd.start', { bootstrapId: node.spec.cluster.bootstrapId });
     },
   ],
-  [
-    'the rollback of a failed change',
-    'plannedRestart',
-    async (node, harm) => {
-      const assessment = await node.assess();
-      node.healer.lastAssessment = () => assessment;
-      node.host.store.saveTrial = async () => {};
-      await harm();
-      await revertMember(node.host, node.healer, {} as never, () => {});
-    },
-  ],
+  ['the rollback of a failed change', 'plannedRestart', rollBack()],
   [
     '`defrag` on a running member',
     'defrag',
@@ -139,7 +129,9 @@ const routes: [name: string, reason: UseReason, Route][] = [
     },
   ],
   ['`restore` and `recover`', 'restore', startByOperation('restore')],
+  ['the rollback of settings that fail on restored data', 'restore', rollBack('restore')],
   ['`restore undo`', 'restoreUndo', startByOperation('undo')],
+  ['the rollback of settings that fail after `restore undo`', 'restoreUndo', rollBack('undo')],
   [
     '`adopt take`',
     'adoption',
@@ -156,6 +148,17 @@ function restartByUnit(JOB: string): Route {
     await node.runScript(['record', 'stopped'], { JOB, EXIT_CODE: 'killed', SERVICE_RESULT: 'signal' });
     await harm();
     node.hasStarted = await node.runScript(['wait', 'check'], { AGENT: 'active' });
+  };
+}
+
+function rollBack(kind?: 'restore' | 'undo'): Route {
+  return async (node, harm) => {
+    const assessment = await node.assess();
+    node.healer.lastAssessment = () => assessment;
+    node.host.store.saveTrial = async () => {};
+    if (kind !== undefined) await node.changeSpec({ hold: { ...restoreHold, kind } as typeof restoreHold });
+    await harm();
+    await revertMember(node.host, node.healer, {} as never, () => {});
   };
 }
 

@@ -166,6 +166,12 @@ export class DataGate {
   }
 }
 
+/** The reason for a start that belongs to a restore or undo, if one is in progress. Only its data is then permitted. */
+export function startReasonOf({ hold }: MemberSpec): RequestedReason {
+  if (hold?.kind === 'restore') return 'restore';
+  return hold?.kind === 'undo' ? 'restoreUndo' : 'plannedRestart';
+}
+
 function startRefusal({ node }: MemberSpec, why: string, database: DatabaseFacts | undefined): Fault {
   return new Fault(
     'refused',

@@ -3,8 +3,10 @@
  * the second reverts the member list and alarms. Each step records its completion and is safe to repeat after a power
  * failure.
  */
+
 import { effectiveQuota } from '@etcd-agent/etcd';
 import type { HealAssessment } from '../../heal/assessment.js';
+import { startReasonOf } from '../../heal/execute/data-gate.js';
 import { initialCluster } from '../../heal/execute/execute-heal.js';
 import { healthyVotersExcept } from '../../heal/execute/membership-calls.js';
 import type { Healer } from '../../heal/healer.js';
@@ -39,7 +41,7 @@ export async function revertMember(
   // that case.
   try {
     await startEtcd(host, spec.cluster.bootstrapId, (current) =>
-      healer.gate.permitStart('plannedRestart', current),
+      healer.gate.permitStart(startReasonOf(current), current),
     );
   } finally {
     await reverted();

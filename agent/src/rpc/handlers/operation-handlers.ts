@@ -10,6 +10,7 @@ import { requireOperationSpec } from '../../backup/restore/operation-spec.js';
 import { observeOperation, quarantineForOperation } from '../../backup/restore/quarantine.js';
 import { restoreQuarantinedData } from '../../backup/restore/restore-quarantined-data.js';
 import { startForOperation } from '../../backup/restore/start.js';
+import { startReasonOf } from '../../heal/execute/data-gate.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { Mutex } from '../../host/mutex.js';
 import { activateEtcdBinary, resolveBinarySelector } from '../../member/install/activate-binary.js';
@@ -74,7 +75,7 @@ export const operationHandlers: RpcHandlers<OperationMethods, RpcCallContext> = 
       const { host, reconciler } = context;
       clearAuthTokens();
       const end = await startForOperation(host, operation, (spec) =>
-        reconciler.healer.gate.permitStart(spec.hold?.kind === 'undo' ? 'restoreUndo' : 'restore', spec),
+        reconciler.healer.gate.permitStart(startReasonOf(spec), spec),
       );
       reconciler.onStart();
       return end;
