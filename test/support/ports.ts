@@ -11,7 +11,9 @@ export const firstPort = 10_000;
 const from = Number(process.env.ETCD_AGENT_TEST_PORTS ?? firstPort);
 const lowest = from + portsPerWorker * ((Number(process.env.VITEST_POOL_ID ?? 1) - 1) % 4);
 const highest = lowest + portsPerWorker - 1;
-const allocated = new Set<number>();
+/** `fetch` and browsers refuse to connect to this port. */
+const blockedPort = 10_080;
+const allocated = new Set([blockedPort]);
 
 /** Returns `count` free ports that this process has not allocated before. */
 export async function freePorts(count: number): Promise<number[]> {
