@@ -191,6 +191,15 @@ describe.each(routes)('%s', (_, reason, route) => {
   );
 });
 
+it('a rollback during a restore does not start the data that is being replaced', async () => {
+  const node = await HazardNode.open();
+  const { cluster } = node.spec;
+  const previous = [{ bootstrapId: cluster.bootstrapId, clusterId: cluster.clusterId }];
+  const replace = () => node.changeSpec({ cluster: { ...cluster, clusterId: testMemberId(9), previous } });
+  await expect(rollBack('restore')(node, replace)).rejects.toMatchObject({ kind: 'refused' });
+  expect(node.hasStarted).toBe(false);
+});
+
 describe('a running member whose database was found damaged', () => {
   it('is reported, and is not stopped for a restart that would be refused', async () => {
     const node = await HazardNode.open();
