@@ -83,5 +83,6 @@ export function saveTakeoverJournal(host: Host, journal: TakeoverJournal): Promi
 /** Removes the journal first, so that an interruption cannot leave a journal without its backups. */
 export async function removeTakeoverJournal(host: Host): Promise<void> {
   await journalFile(host).save(undefined);
-  await host.files.removeTree(adoptionDirectory(host));
+  await host.files.removeTree(adoptionBackupPath(host, ''));
+  await host.files.removeIfEmpty(adoptionDirectory(host));
 }

@@ -32,7 +32,7 @@ export async function restorePath(host: Host, saved: SavedPath): Promise<void> {
   const [target, now] = await Promise.all([files.readLink(path), files.stat(path)]);
   if (saved.kind === 'absent') {
     if (now.kind !== 'directory' || now.link) await files.remove(path);
-    else if ((await files.list(path)).length === 0) await files.removeTree(path);
+    else await files.removeIfEmpty(path);
     return;
   }
   if (!(await files.exists(dirname(path)))) await files.makeDirectory(dirname(path), { mode: 0o755 });
@@ -41,7 +41,8 @@ export async function restorePath(host: Host, saved: SavedPath): Promise<void> {
   const isSame =
     now.kind === saved.kind && now.mode === mode && now.uid === owner.uid && now.gid === owner.gid;
   if (saved.kind === 'directory') {
-    if (!isSame) await files.makeDirectory(path, { mode, owner });
+    if (now.kind !== 'directory') await files.makeDirectory(path, { mode, owner });
+    else if (!isSame) await files.setAccess(path, { mode, owner });
     return;
   }
   const bytes = await bytesOf(files, adoptionBackupPath(host, path));

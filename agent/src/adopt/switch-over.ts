@@ -16,6 +16,7 @@ import { etcdUnit } from '../member/service/etcd-unit.js';
 import { etcdFileOwner, startEtcd } from '../member/service/start-etcd.js';
 import { gracefulStopMsMax } from '../member/service/stop-deadlines.js';
 import {
+  adoptionBackupPath,
   adoptionDirectory,
   type PreviousLauncher,
   readTakeoverJournal,
@@ -55,7 +56,7 @@ export async function beginTakeover(
 ): Promise<TakeoverJournal> {
   const { files, paths, clock } = host;
   const directory = adoptionDirectory(host);
-  if ((await readTakeoverJournal(host)) === undefined) await files.removeTree(directory);
+  if ((await readTakeoverJournal(host)) === undefined) await files.removeTree(adoptionBackupPath(host, ''));
   else await files.move(directory, `${directory}-${clock.now().toISOString().replace(/[:.]/g, '')}`);
   await files.makeDirectory(directory, { mode: 0o700 });
   const wasManaged = (await host.store.spec()) !== undefined;

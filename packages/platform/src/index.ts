@@ -20,6 +20,7 @@ export {
   mountAt,
   readMounts,
 } from './files/mounts.js';
+export { isOwnPath } from './files/ownership/own-paths.js';
 export { PartialFile } from './files/partial-file.js';
 export { modifiedAt } from './files/path-status.js';
 export {

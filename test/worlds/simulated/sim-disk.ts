@@ -154,7 +154,7 @@ export class SimDisk {
         at.children.set(part, directory);
         created = last;
       }
-      if (last) Object.assign(directory, { mode, ...owner });
+      if (created) Object.assign(directory, { mode, ...owner });
       at = directory;
     }
     return created;

@@ -128,6 +128,12 @@ export function simFiles(outside: FilesEnvironment): Files {
         refuseWhenFull('make directory', path);
         return { created: disk.makeDirectory(path, options.mode, options.owner) };
       }),
+    setAccess: (path, { mode, owner }) =>
+      change({ kind: 'write', path }, () => {
+        const entry = disk.entry(path);
+        if (entry === undefined) throw fileNotFoundError('set the mode and owner of', path);
+        Object.assign(entry, { mode, ...owner });
+      }),
     writeAtomic: (path, data, options) =>
       change({ kind: 'write', path }, () => {
         refuseWhenFull('write', path);
@@ -161,6 +167,10 @@ export function simFiles(outside: FilesEnvironment): Files {
         () => disk.unlink(path),
         () => unlinkSome(disk, path),
       ),
+    removeIfEmpty: (path) =>
+      change({ kind: 'remove', path }, () => {
+        if (disk.entry(path)?.kind === 'directory' && disk.list(path).length === 0) disk.unlink(path);
+      }),
     move: (from, to) => change({ kind: 'move', path: from, to }, () => disk.rename(from, to)),
     // The simulated disk has no symlinks.
     readLink: async () => undefined,

@@ -230,16 +230,18 @@ export class FakeHost {
       makeDirectory: (path, options) =>
         this.change(async () => {
           const created = fs.mkdirSync(path, { recursive: true }) !== undefined;
-          own(path, options);
+          if (created) own(path, options);
           return { created };
         }),
+      setAccess: (path, options) => this.change(async () => own(path, options)),
+      removeIfEmpty: (path) => this.change(() => linuxFiles.removeIfEmpty(path)),
       writeLink: (path, target) =>
         this.change(async () => {
           remove(path);
           fs.symlinkSync(target, path);
         }),
       remove: (path) => this.change(async () => remove(path)),
-      removeTree: (path) => this.change(async () => remove(path)),
+      removeTree: (path) => this.change(() => linuxFiles.removeTree(path)),
     };
   }
 }

@@ -8,7 +8,7 @@ import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { Mutex } from '../../host/mutex.js';
 import { installConf } from '../../member/config/etcd-files.js';
-import { quarantinePaths, readWal, recordDataDir } from '../../member/data/data-dir.js';
+import { prepareDataDir, quarantinePaths, readWal, recordDataDir } from '../../member/data/data-dir.js';
 import { requireWalDisk } from '../../member/data/file-systems.js';
 import { moveWal } from '../../member/data/move-wal.js';
 import { etcdFileOwner } from '../../member/service/start-etcd.js';
@@ -105,11 +105,8 @@ async function buildStagedData(
       `the members to restore (${nodes.join(', ')}) do not match this node's configuration for cluster ${spec.cluster.clusterId}`,
     );
   const owner = await etcdFileOwner(host);
-  await files.makeDirectory(
-    spec.etcd.dataDir,
-    owner === undefined ? { mode: 0o700 } : { mode: 0o700, owner },
-  );
-  // If the quarantine renamed the whole data directory, the staged data moved with it.
+  await prepareDataDir(files, spec.etcd.dataDir, owner);
+  // Older agents quarantine the whole data directory, including the staged data.
   const { sibling } = quarantinePaths(spec.etcd.dataDir, id);
   const moved = stagingPath(sibling, id);
   if ((await files.exists(moved)) && !(await files.exists(stagedDir))) await files.move(moved, stagedDir);

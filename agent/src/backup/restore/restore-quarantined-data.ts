@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { installConf } from '../../member/config/etcd-files.js';
-import { findQuarantine, readWal, recordDataDir } from '../../member/data/data-dir.js';
+import { findQuarantine, prepareDataDir, readWal, recordDataDir } from '../../member/data/data-dir.js';
 import { etcdFileOwner } from '../../member/service/start-etcd.js';
 import { discardStagedData } from './install-restored-data.js';
 import { type OperationSpec, requireOperationSpec } from './operation-spec.js';
@@ -36,8 +36,7 @@ export async function restoreQuarantinedData(
     return { putBack: false };
   }
   await quarantineForOperation(host, operation);
-  const owner = await etcdFileOwner(host);
-  await host.files.makeDirectory(dataDir, owner === undefined ? { mode: 0o700 } : { mode: 0o700, owner });
+  await prepareDataDir(host.files, dataDir, await etcdFileOwner(host));
   await recordDataDir(host, spec, 'retired');
   await host.files.move(join(kept.path, 'member'), join(dataDir, 'member'));
   await recordUndo(host, spec);

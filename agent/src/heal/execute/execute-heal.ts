@@ -11,7 +11,7 @@ import type { AgentHost } from '../../host/agent-host.js';
 import type { HealStore } from '../../host/state/heal-store.js';
 import type { RepairJournal } from '../../host/state/repair-journal.js';
 import { installConf } from '../../member/config/etcd-files.js';
-import { quarantineDataDir, readWal, recordDataDir } from '../../member/data/data-dir.js';
+import { prepareDataDir, quarantineDataDir, readWal, recordDataDir } from '../../member/data/data-dir.js';
 import { recordFileSystems, requireWalDisk } from '../../member/data/file-systems.js';
 import {
   linkExistingWal,
@@ -160,8 +160,7 @@ export const healExecutors: Executors = {
     await prepareJoin(host, context.events, context.observation);
     await restoreTlsFiles(host);
     const owner = await etcdFileOwner(host);
-    const options = owner === undefined ? { mode: 0o700 } : { mode: 0o700, owner };
-    await files.makeDirectory(spec.etcd.dataDir, options);
+    await prepareDataDir(files, spec.etcd.dataDir, owner);
     await recordDataDir(host, spec, 'claimed');
     await linkNewWal(host, spec.etcd, owner);
     if (spec.etcd.walDir !== undefined || (await context.heal.read()).fileSystem?.wal !== undefined)

@@ -5,6 +5,7 @@
  * Only directories listed in this agent's repair history are deleted. Each of them comes from a repair whose
  * replacement member became a voter.
  */
+import { join } from 'node:path';
 import type { Files } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
@@ -38,7 +39,13 @@ export async function pruneQuarantines(
 export async function removeQuarantine(files: Files, dataDir: string, path: string): Promise<void> {
   const wal = await modifiableWalParentDir(files, walPathOf(path));
   if (wal !== undefined && wal !== (await walParentDirOf(files, dataDir))) await files.removeTree(wal);
-  await files.removeTree(path);
+  await files.removeTree(etcdFilesIn(path));
+  await files.removeIfEmpty(path);
+}
+
+/** A repair also lists the WAL home of a lost data directory as a quarantine. */
+function etcdFilesIn(quarantine: string): string {
+  return isWalParentDir(quarantine) ? quarantine : join(quarantine, 'member');
 }
 
 /** Newest first. */

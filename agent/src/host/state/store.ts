@@ -132,11 +132,10 @@ export class AgentStore {
   async prepare(): Promise<void> {
     await refuseForeignStateDir(this.files, this.paths.stateDir);
     await this.files.makeDirectory(this.paths.stateDir, { mode: 0o700 });
+    await this.files.setAccess(this.paths.stateDir, { mode: 0o700 });
     await this.files.makeDirectory(this.paths.keysDir, { mode: 0o700 });
     await this.files.makeDirectory(this.paths.certificatesDir, { mode: 0o700 });
-    // If the runtime directory already exists, leave its mode unchanged, because other programs may use it too.
-    if ((await this.files.stat(this.paths.runDir)).kind !== 'directory')
-      await this.files.makeDirectory(this.paths.runDir, { mode: 0o755 });
+    await this.files.makeDirectory(this.paths.runDir, { mode: 0o755 });
   }
 
   identity(): Promise<StoredIdentity | undefined> {

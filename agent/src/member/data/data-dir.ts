@@ -102,9 +102,19 @@ export async function claimDataDir(
       foreignDataHint(dataDir),
     );
   }
-  const options = owner === undefined ? { mode: 0o700 } : { mode: 0o700, owner };
-  await files.makeDirectory(dataDir, options);
+  await prepareDataDir(files, dataDir, owner);
   await recordDataDir(host, spec, view.kind === 'ours' && view.wal.kind === 'present' ? 'begun' : 'claimed');
+}
+
+/** Creates the data directory if necessary, and gives it the owner and mode that etcd requires. */
+export async function prepareDataDir(
+  files: Files,
+  dataDir: string,
+  owner: FileOwner | undefined,
+): Promise<void> {
+  const access = { mode: 0o700, ...(owner && { owner }) };
+  const { created } = await files.makeDirectory(dataDir, access);
+  if (!created) await files.setAccess(dataDir, access);
 }
 
 /** Saves the data directory's device and inode numbers so that the agent can recognize it later. */

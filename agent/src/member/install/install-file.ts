@@ -132,7 +132,9 @@ export async function installUnpackedEtcd(
   const name = await publish(install, unpacked, source);
   await relabel(install);
   await install.whenFree?.(() => replaceSymlink(join(etcds, 'current'), name));
-  await files.removeTree(incomingDirectory(etcds));
+  await files.removeTree(unpacked);
+  await files.remove(partialUploadPath(incomingDirectory(etcds), sha256));
+  await files.removeIfEmpty(incomingDirectory(etcds));
   return source;
 }
 
@@ -174,7 +176,7 @@ async function versionOf({ host, files, etcds }: FileInstallOptions, directory: 
       wrongFile,
     );
   // The trial runs as etcd's user, who must be able to reach the binary.
-  await files.makeDirectory(incomingDirectory(etcds), { mode: 0o711 });
+  await files.setAccess(incomingDirectory(etcds), { mode: 0o711 });
   const facts = await inspectEtcdBinary(host, etcd);
   if (facts.kind === 'found') return facts.version;
   throw new Fault(

@@ -37,7 +37,7 @@ export async function beginEtcdUpload(
  * and the agent run as the same user.
  */
 export async function makeReadable(files: Files, versionsDir: string): Promise<void> {
-  if (versionsDir === sharedBinariesDirectory)
-    await files.makeDirectory(dirname(versionsDir), { mode: 0o755 });
   await files.makeDirectory(versionsDir, { mode: 0o755 });
+  await files.setAccess(versionsDir, { mode: 0o755 });
+  if (versionsDir === sharedBinariesDirectory) await files.setAccess(dirname(versionsDir), { mode: 0o755 });
 }

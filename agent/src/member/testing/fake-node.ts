@@ -232,8 +232,9 @@ export class FakeNode {
         this.change(path, () => {
           if (fs.lstatSync(path, { throwIfNoEntry: false })) fs.unlinkSync(path);
         }),
-      removeTree: async (path) =>
-        await this.change(path, () => fs.promises.rm(path, { recursive: true, force: true })),
+      removeTree: async (path) => await this.change(path, () => linuxFiles.removeTree(path)),
+      removeIfEmpty: async (path) => await this.change(path, () => linuxFiles.removeIfEmpty(path)),
+      setAccess: (path, { mode }) => this.change(path, () => fs.chmodSync(path, mode)),
       move: async (from, to) => await this.change(from, () => linuxFiles.move(from, to)),
     };
   }

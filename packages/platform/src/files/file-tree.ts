@@ -3,11 +3,14 @@
  * symlink while root is removing the tree. To prevent this attack, each directory is opened with O_NOFOLLOW and its
  * entries are accessed through the file descriptor.
  */
+
 import { constants } from 'node:fs';
 import { lstat, open, readdir, realpath, rmdir, unlink } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import { errnoOf, FileError, missingAsUndefined } from './file-error.js';
+import { syncDirectory } from './fsync.js';
 import { isWithinDirectory, readMounts } from './mounts.js';
+import { isOwnPath } from './ownership/own-paths.js';
 import { withSymlinkSafeEntry } from './symlink-guard.js';
 
 /** lstat reports `blocks` in 512-byte units on every file system. */
@@ -29,61 +32,55 @@ export async function usedBytes(path: string): Promise<number> {
   return total;
 }
 
-/** Recursively removes a directory or file. See `Files.removeTree` for the guarantees. */
+/** See `Files.removeTree` for the guarantees. */
 export async function removeTree(path: string): Promise<void> {
-  const location = await locationOf(path);
-  if (location === undefined) {
-    return;
-  }
+  const named = resolve(path);
+  if (!isAbsolute(path) || !isOwnPath(named))
+    throw new FileError('remove', path, 'EINVAL', 'neither etcd nor etcd-agent is known to have created it');
+  const parent = await realpath(dirname(named)).catch(missingAsUndefined);
+  if (parent === undefined) return;
+  const location = join(parent, basename(named));
   const mount = (await readMounts()).find(({ mountPoint }) => isWithinDirectory(mountPoint, location));
   if (mount !== undefined) {
     throw new FileError('remove', path, 'EBUSY', `${mount.mountPoint} is a mount point`);
   }
-  await withSymlinkSafeEntry(resolve(path), removeEntry);
-  const parent = await open(dirname(location), constants.O_RDONLY | constants.O_DIRECTORY);
-  try {
-    await parent.sync();
-  } finally {
-    await parent.close();
-  }
+  await withSymlinkSafeEntry(named, (entry) => removeEntry(entry, named));
+  await syncDirectory(parent);
 }
 
-/** Resolves symlinks in all but the last path component. Returns undefined if the parent does not exist. */
-async function locationOf(path: string): Promise<string | undefined> {
-  const named = resolve(path);
-  const parent = await realpath(dirname(named)).catch(missingAsUndefined);
-  const location = parent === undefined ? named : join(parent, basename(named));
-  for (const each of [named, location]) {
-    if (!path.startsWith('/') || each.split('/').filter(Boolean).length < 2) {
-      throw new FileError(
-        'remove',
-        path,
-        'EINVAL',
-        'the path must be absolute and at least two levels below the root',
-      );
-    }
-  }
-  return parent === undefined ? undefined : location;
-}
-
-async function removeEntry(path: string): Promise<void> {
-  const failure = await unlink(path).then(() => undefined, asError);
+/** `entry` reaches the path `named` through file descriptors. Returns false if anything was kept. */
+async function removeEntry(entry: string, named: string): Promise<boolean> {
+  if (!isOwnPath(named)) return false;
+  const failure = await unlink(entry).then(() => undefined, asError);
   if (failure === undefined || errnoOf(failure) === 'ENOENT') {
-    return;
+    return true;
   }
   if (errnoOf(failure) !== 'EISDIR') {
     throw failure;
   }
-  const directory = await open(path, openDirectory);
+  let isEmpty = true;
+  const directory = await open(entry, openDirectory);
   try {
     const inside = `/proc/self/fd/${directory.fd}`;
     for (const name of await readdir(inside)) {
-      await removeEntry(join(inside, name));
+      if (!(await removeEntry(join(inside, name), join(named, name)))) isEmpty = false;
     }
+    if (!isEmpty) await directory.sync();
   } finally {
     await directory.close();
   }
-  await rmdir(path);
+  if (isEmpty) await rmdir(entry);
+  return isEmpty;
+}
+
+export async function removeIfEmpty(directory: string): Promise<void> {
+  try {
+    await withSymlinkSafeEntry(directory, (entry) => rmdir(entry));
+  } catch (error) {
+    if (['ENOENT', 'ENOTDIR', 'ENOTEMPTY', 'EEXIST', 'EBUSY'].includes(errnoOf(error))) return;
+    throw error;
+  }
+  await syncDirectory(dirname(directory));
 }
 
 function asError(error: Error): Error {

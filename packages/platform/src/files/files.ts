@@ -89,10 +89,15 @@ export interface Files {
   /** Returns the sorted names of the directory's entries, excluding `.` and `..`. */
   list(directory: string): Promise<readonly string[]>;
   /**
-   * Creates the directory if necessary, and sets its mode and owner even if it already exists. Missing parents are
-   * created with mode 0755. Syncs the changes to disk before returning.
+   * Creates the directory with this mode and owner. An existing directory is left unchanged, because other programs
+   * may use it. Missing parents are created with mode 0755. Syncs the changes to disk before returning.
    */
   makeDirectory(path: string, options: WriteOptions): Promise<{ readonly created: boolean }>;
+  /**
+   * Sets the mode and owner of an existing directory. If we may not have created it, list the change in
+   * docs/concepts/ownership.md.
+   */
+  setAccess(directory: string, options: WriteOptions): Promise<void>;
   /**
    * Replaces the file atomically by renaming a temporary file: readers see either the old or the new content, even
    * after a crash. The mode and owner are set before any data is written. Syncs to disk before returning, unless
@@ -113,11 +118,13 @@ export interface Files {
    */
   remove(path: string, options?: { readonly volatile?: true }): Promise<void>;
   /**
-   * Removes a file or directory tree without following symlinks, and syncs the removal to disk. Succeeds if the path
-   * does not exist. Refuses to remove `/` or a top-level path (`EINVAL`), or a path that is or contains a mount point
-   * (`EBUSY`); nothing is removed in those cases. An interrupted removal can be retried.
+   * Removes our entries in a tree (see ownership/own-paths.ts) without following symlinks, and syncs the removal to
+   * disk. Other entries stay, and so do their directories. Succeeds if the path does not exist. Refuses a path that is
+   * not ours (`EINVAL`), or that is or contains a mount point (`EBUSY`). An interrupted removal can be retried.
    */
   removeTree(path: string): Promise<void>;
+  /** Removes the directory if it is empty. Does nothing to any other path, including a mount point. */
+  removeIfEmpty(directory: string): Promise<void>;
   /**
    * Renames `from` to `to` and syncs both parent directories. Fails with `EXDEV` if the paths are on different file
    * systems, or with `EEXIST` if `to` exists. If a crash interrupts a file move, call this again to complete it.

@@ -22,7 +22,7 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { textTail } from '../log/log-tail.js';
 import { asFileError, errnoOf, FileError, missingAsUndefined } from './file-error.js';
-import { removeTree, usedBytes } from './file-tree.js';
+import { removeIfEmpty, removeTree, usedBytes } from './file-tree.js';
 import type { AtomicWriteOptions, FileStatus, Files, WriteOptions } from './files.js';
 import { syncDirectory } from './fsync.js';
 import { measureFsync } from './fsync-latency.js';
@@ -34,6 +34,11 @@ import { removeStaleTemporaries, temporaryPath } from './temporary-file.js';
 /** Default size limit for `readText`. The configuration and PEM files that we read are far smaller. */
 const readBytesMaxDefault = 16 * 1024 * 1024;
 const permissionBits = 0o7777;
+/**
+ * The mode of a new directory until its owner and mode are set. The sticky bit has no use on a private directory, so it
+ * distinguishes an interrupted `makeDirectory` from another program's directory.
+ */
+const unfinishedMode = 0o1700;
 const appendFlags = constants.O_RDWR | constants.O_APPEND | constants.O_CREAT | constants.O_NOFOLLOW;
 
 export const linuxFiles: Files = {
@@ -77,6 +82,8 @@ export const linuxFiles: Files = {
     }),
   list: (directory) => asFileError('list', directory, async () => (await readdir(directory)).sort()),
   makeDirectory,
+  setAccess: (path, options) =>
+    asFileError('set the mode and owner of', path, () => setAccess(path, options)),
   writeAtomic,
   appendDurable,
   appendVolatile: (named, text) =>
@@ -94,6 +101,7 @@ export const linuxFiles: Files = {
       if (options?.volatile !== true) await syncDirectory(dirname(path));
     }),
   removeTree: (path) => asFileError('remove', path, () => removeTree(path)),
+  removeIfEmpty: (path) => asFileError('remove', path, () => removeIfEmpty(path)),
   move,
   usedBytes: (path) => asFileError('measure', path, () => usedBytes(path)),
   freeBytes: (path) =>
@@ -153,10 +161,11 @@ function describe(target: Stats, link: boolean): FileStatus {
 async function makeDirectory(path: string, options: WriteOptions): Promise<{ created: boolean }> {
   return asFileError('create directory', path, async () => {
     const parent = dirname(path);
-    if ((await entryAt(parent)) === undefined) {
+    const above = await entryAt(parent);
+    if (above === undefined || isUnfinished(above)) {
       await makeDirectory(parent, { mode: 0o755 });
     }
-    const created = await withSymlinkSafeEntry(path, (entry) => mkdir(entry, 0o700)).then(
+    const created = await withSymlinkSafeEntry(path, (entry) => mkdir(entry, unfinishedMode)).then(
       () => true,
       (error: unknown) => {
         if (errnoOf(error) === 'EEXIST') {
@@ -165,20 +174,32 @@ async function makeDirectory(path: string, options: WriteOptions): Promise<{ cre
         throw error;
       },
     );
-    const handle = await withSymlinkSafeTarget(path, (target) =>
-      open(target, constants.O_RDONLY | constants.O_DIRECTORY),
-    );
-    try {
-      await setOwner(handle, options);
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
-    if (created) {
+    const found = await withSymlinkSafeTarget(path, (target) => stat(target));
+    if (!found.isDirectory())
+      throw new FileError('create directory', path, 'ENOTDIR', 'it exists and is not a directory');
+    if (created || isUnfinished(found)) {
+      await setAccess(path, options);
       await syncDirectory(parent);
     }
     return { created };
   });
+}
+
+function isUnfinished({ mode }: Stats): boolean {
+  // A new directory can inherit the setgid bit.
+  return (mode & 0o1777) === unfinishedMode;
+}
+
+async function setAccess(directory: string, options: WriteOptions): Promise<void> {
+  const handle = await withSymlinkSafeTarget(directory, (target) =>
+    open(target, constants.O_RDONLY | constants.O_DIRECTORY),
+  );
+  try {
+    await setOwner(handle, options);
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
 }
 
 async function writeAtomic(
