@@ -102,7 +102,7 @@ test('a peer reads a snapshot only while it has a grant for that snapshot', asyn
 });
 
 test('a partial copy is resumed, and one with a wrong hash is deleted before any member stops', async () => {
-  const part = inStore(target, 'incoming', `${sha256}.part`);
+  const part = inStore(target, '.etcd-agent-work', 'incoming', `${sha256}.part`);
   writeFileSync(part, Buffer.alloc(1_500_000, 1));
   expectExit(
     await restore(...confirmed).ended,

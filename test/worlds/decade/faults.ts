@@ -31,7 +31,7 @@ export const backupFaults: Readonly<Record<string, Fault>> = {
     world.isCoordinatorUp = false;
   },
   'interrupted restore'({ disk }, { nowMs, dbSizeBytes }) {
-    disk.write(`/snapshots/incoming/${nowMs}.part`, Math.min(dbSizeBytes, disk.freeBytes));
+    disk.write(`/snapshots/.etcd-agent-work/incoming/${nowMs}.part`, Math.min(dbSizeBytes, disk.freeBytes));
   },
   'interrupted replay'({ disk, newest }, { nowMs, dbSizeBytes }) {
     if (disk.freeBytes < 2 * dbSizeBytes) return;

@@ -65,11 +65,16 @@ export async function pruneBaseSnapshots(
   archived: string | undefined,
   files: Files = linuxFiles,
 ): Promise<void> {
+  const pruned = join(store.logDir, '.etcd-agent-pruned');
+  if (await files.exists(pruned)) await files.removeTree(pruned);
   const markers = await listMarkers(store, files);
   for (const { path, base } of markers) if (base === undefined) await files.remove(path);
   for (const history of await listHistories(store.logDir, files)) {
     const bases = markers.flatMap(({ base }) => (base?.history === history ? [base] : []));
-    if (history !== archived && bases.length === 0) await files.removeTree(join(store.logDir, history));
+    if (history !== archived && bases.length === 0) {
+      await files.move(join(store.logDir, history), pruned);
+      await files.removeTree(pruned);
+    }
     for (const { path, last } of await listDamagedSegments(store.logDir, history, files))
       if (bases.every(({ index }) => index >= last)) await files.remove(path);
   }

@@ -147,7 +147,7 @@ describe(`a snapshot of etcd ${version}`, () => {
   let file: string;
   let sourceState: ReturnType<Source['state']>;
   const runTestRestore = (path: string) =>
-    ({ file: path, checksum: 'right', directory: join(home, 'trial') }) as const;
+    ({ file: path, checksum: 'right', directory: join(home, '.etcd-agent-trial') }) as const;
 
   beforeAll(async () => {
     home = mkdtempSync(join(tmpdir(), 'snapshots-'));
@@ -166,8 +166,8 @@ describe(`a snapshot of etcd ${version}`, () => {
   it("matches the source member's keys, revision and hash in a test restore", async () => {
     const content = await testRestore(host, runTestRestore(file));
     expect(content).toMatchObject({ ...sourceState, keys: 6, compactRevision: '-1' });
-    expect(existsSync(join(home, 'trial'))).toBe(false);
-    expect(await processesWithArgument(`--data-dir=${join(home, 'trial')}`)).toEqual([]);
+    expect(existsSync(join(home, '.etcd-agent-trial'))).toBe(false);
+    expect(await processesWithArgument(`--data-dir=${join(home, '.etcd-agent-trial')}`)).toEqual([]);
   });
 
   if (version !== versions.at(-1)) {
@@ -261,7 +261,7 @@ describe(`a snapshot of etcd ${version}`, () => {
       await expect(store.verify(damaged), what).rejects.toThrow(/damaged or truncated/);
       await expect(testRestore(host, runTestRestore(damaged)), what).rejects.toThrow(/cannot be restored/);
       expect(
-        readdirSync(home).filter((name) => name.startsWith('trial')),
+        readdirSync(home).filter((name) => name.includes('trial')),
         what,
       ).toEqual([]);
     }
@@ -293,7 +293,7 @@ describe(`a snapshot of etcd ${version}`, () => {
   });
 
   it('has its leftover directory and etcd process removed after an interrupted test restore', async () => {
-    const directory = join(home, 'trial');
+    const directory = join(home, '.etcd-agent-trial');
     const dataDir = join(directory, 'data');
     copyFileSync(file, join(home, 'again.db'));
     const left = spawn(

@@ -5,9 +5,10 @@
  *     NAME.snapshot.json    metadata, written before the snapshot is renamed into place
  *     NAME.defect.json      the mark of a wrong or damaged snapshot
  *     tested.json           the etcd version of each snapshot's last test restore
- *     incoming/             a snapshot being uploaded or taken
- *     trial/                a test restore or a replay in progress
  *     log/                  the log archive
+ *     .etcd-agent-work/
+ *       incoming/           a snapshot being uploaded or taken
+ *       trial/              a test restore or a replay in progress
  *
  * Files without metadata were not created by the agent, so they are ignored and never deleted.
  */
@@ -41,8 +42,12 @@ export class SnapshotStore {
     readonly marks: SnapshotMarks = new SnapshotMarks(files, systemClock),
   ) {}
 
+  get workDir(): string {
+    return join(this.directory, '.etcd-agent-work');
+  }
+
   get uploadDir(): string {
-    return join(this.directory, 'incoming');
+    return join(this.workDir, 'incoming');
   }
 
   get logDir(): string {
@@ -50,12 +55,13 @@ export class SnapshotStore {
   }
 
   get testRestoreDir(): string {
-    return join(this.directory, 'trial');
+    return join(this.workDir, 'trial');
   }
 
   /** Creates the snapshot directories. Only the agent's user can access them. */
   async prepare(): Promise<void> {
     await this.files.makeDirectory(this.directory, { mode: 0o700 });
+    await this.files.makeDirectory(this.workDir, { mode: 0o700 });
     await this.files.makeDirectory(this.uploadDir, { mode: 0o700 });
   }
 

@@ -127,7 +127,7 @@ export class Snapshots {
   /** Checks that this host can store and restore the file. Returns the size of an earlier partial copy. */
   async prepareToReceive(store: SnapshotStore, file: UploadMetadata): Promise<number> {
     await assertRestorable(this.host, store.directory);
-    await this.host.files.makeDirectory(store.directory, { mode: 0o700 });
+    await store.prepare();
     return beginUpload(this.host.files, store.uploadDir, file, {
       verb: 'restore',
       bytes: file.bytes + walBytes,
@@ -271,6 +271,7 @@ export class Snapshots {
   async withTestDirectory<T>(what: string, act: (store: SnapshotStore) => Promise<T>): Promise<T> {
     const store = await this.store();
     return this.task.run(what, async () => {
+      await store.prepare();
       try {
         return await act(store);
       } finally {
@@ -347,6 +348,7 @@ export class Snapshots {
     etcdBinary: string,
   ): Promise<StoredSnapshot> {
     const { host } = this;
+    await store.prepare();
     const shouldTestRestore = {
       file: store.pathOf(snapshot),
       checksum: snapshot.seal,

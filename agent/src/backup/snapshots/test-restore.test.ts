@@ -19,7 +19,7 @@ test.each([
   'if etcd %s, the result is "%s", and no process or file is left',
   async (_, outcome, failingStep, isRejected) => {
     const node = new BackupNode();
-    const directory = join(node.directory, 'trial');
+    const directory = join(node.directory, '.etcd-agent-trial');
     let step = 0;
     let isRunning = true;
     vi.spyOn(restoring, 'runRestoreTool').mockImplementation(
@@ -62,7 +62,7 @@ test.each([
 
 test("a leftover etcd has exited before its files are deleted, and the member's etcd keeps running", async () => {
   const node = new BackupNode();
-  const directory = join(node.directory, 'trial');
+  const directory = join(node.directory, '.etcd-agent-trial');
   createFile(join(directory, 'data/db'));
   // The process table is a fake, so no real process receives a signal.
   const leftover = { argument: `--data-dir=${directory}/data`, pollsUntilExit: 2 };
@@ -71,7 +71,7 @@ test("a leftover etcd has exited before its files are deleted, and the member's 
     async (prefix) => [member, leftover].filter(({ argument }) => argument.startsWith(prefix)) as never,
   );
   vi.spyOn(platform, 'signalProcess').mockImplementation(async (target, signal) => {
-    expect([target, signal, node.listFiles()]).toEqual([leftover, 'SIGKILL', ['trial/data/db']]);
+    expect([target, signal, node.listFiles()]).toEqual([leftover, 'SIGKILL', ['.etcd-agent-trial/data/db']]);
     expect(leftover.pollsUntilExit).toBeGreaterThan(0);
     leftover.pollsUntilExit -= 1;
     return leftover.pollsUntilExit === 0 ? 'gone' : 'sent';
