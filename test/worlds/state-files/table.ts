@@ -98,6 +98,7 @@ export const agentFiles = {
     'dependent-units.json',
     'dispute.json',
     'events.jsonl',
+    'backup-owner.json',
     'independence.json',
     'lost-writes.json',
     'undecided-snapshots.json',

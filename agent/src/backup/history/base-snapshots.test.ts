@@ -18,7 +18,7 @@ test('a log is kept while it is being archived or has any snapshot, even a defec
     { snapshot: { sha256: 'received', origin: 'received' } },
     { snapshot: { sha256: 'wrong', origin: 'scheduled' }, mark: {} },
   ];
-  const store = { logDir, listWithMarks: async () => stored, pathOf: () => '' } as unknown as SnapshotStore;
+  const store = { logDir, listRestorable: async () => stored, pathOf: () => '' } as unknown as SnapshotStore;
   const markers = [
     ['a', 10, 'good'],
     ['a', 20, 'received'],

@@ -1,9 +1,9 @@
 /** Records which snapshots the log can be replayed from. */
 import { join } from 'node:path';
 import { readBackend } from '@etcd-agent/etcd';
-import { type Files, linuxFiles } from '@etcd-agent/platform';
+import { FileError, type Files, ignoreErrors, linuxFiles } from '@etcd-agent/platform';
 import type { StoredSnapshot } from '@etcd-agent/protocol';
-import type { SnapshotStore } from '../snapshots/snapshot-store.js';
+import type { SnapshotEntry, SnapshotStore } from '../snapshots/snapshot-store.js';
 import { type BaseSnapshot, listDamagedSegments, listDirectory, listHistories } from './archive/layout.js';
 
 /**
@@ -49,14 +49,32 @@ export async function listBaseSnapshots(
   return (await listRetainedBases(store, files)).filter(({ isDefective }) => !isDefective);
 }
 
+export interface ReplayableArchive {
+  readonly logDir: string;
+  readonly bases: readonly BaseSnapshot[];
+}
+
+/** Lists the archives that continue any of these snapshots, including those of other nodes. This node's comes first. */
+export async function listArchives(
+  store: SnapshotStore,
+  snapshots: readonly SnapshotEntry[],
+  files: Files = linuxFiles,
+): Promise<ReplayableArchive[]> {
+  const archives = [{ logDir: store.logDir, bases: await listBaseSnapshots(store, files) }];
+  for (const logDir of await store.layout.otherLogDirs()) {
+    // Another cluster's archive may be unreadable.
+    const markers = await listMarkers(store, files, logDir, snapshots).catch(ignoreErrors(FileError));
+    archives.push({ logDir, bases: basesOf(markers ?? []).filter(({ isDefective }) => !isDefective) });
+  }
+  return archives.filter(({ bases }) => bases.length > 0);
+}
+
 /** Like `listBaseSnapshots`, and includes wrong and damaged snapshots. */
 export async function listRetainedBases(
   store: SnapshotStore,
   files: Files = linuxFiles,
 ): Promise<BaseSnapshot[]> {
-  return (await listMarkers(store, files))
-    .flatMap(({ base }) => base ?? [])
-    .sort((a, b) => a.index - b.index);
+  return basesOf(await listMarkers(store, files, store.logDir, await store.listRestorable()));
 }
 
 /** Deletes the markers and damaged segments of pruned snapshots, and every history without a snapshot except the one being archived. */
@@ -67,7 +85,7 @@ export async function pruneBaseSnapshots(
 ): Promise<void> {
   const pruned = join(store.logDir, '.etcd-agent-pruned');
   if (await files.exists(pruned)) await files.removeTree(pruned);
-  const markers = await listMarkers(store, files);
+  const markers = await listMarkers(store, files, store.logDir, await store.listRestorable());
   for (const { path, base } of markers) if (base === undefined) await files.remove(path);
   for (const history of await listHistories(store.logDir, files)) {
     const bases = markers.flatMap(({ base }) => (base?.history === history ? [base] : []));
@@ -80,13 +98,23 @@ export async function pruneBaseSnapshots(
   }
 }
 
+interface Marker {
+  readonly path: string;
+  readonly base: BaseSnapshot | undefined;
+}
+
+function basesOf(markers: readonly Marker[]): BaseSnapshot[] {
+  return markers.flatMap(({ base }) => base ?? []).sort((a, b) => a.index - b.index);
+}
+
 async function listMarkers(
   store: SnapshotStore,
   files: Files,
-): Promise<{ path: string; base: BaseSnapshot | undefined }[]> {
-  const snapshots = await store.listWithMarks();
-  const perHistory = (await listHistories(store.logDir, files)).map(async (history) => {
-    const directory = join(store.logDir, history, 'bases');
+  logDir: string,
+  snapshots: readonly SnapshotEntry[],
+): Promise<Marker[]> {
+  const perHistory = (await listHistories(logDir, files)).map(async (history) => {
+    const directory = join(logDir, history, 'bases');
     return (await listDirectory(directory, files)).map((marker) => {
       const [, index, revision, sha256] = /^(\d+)-(\d+)-(\w+)$/.exec(marker) ?? [];
       const copies = snapshots.filter(({ snapshot }) => snapshot.sha256 === sha256);

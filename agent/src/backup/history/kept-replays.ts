@@ -22,7 +22,7 @@ interface RunningReplay {
   readonly callers: AbortSignal[];
 }
 
-const namePattern = /^(?:replayed|partial)-rev(\d+)-([0-9a-f]{16})\.snapshot\.db$/;
+const namePattern = /^(?:replayed|partial)-rev(\d+)-([0-9a-f]{16})(?:\.[0-9a-f]+)?\.snapshot\.db$/;
 
 export function replayName({ keys }: Pick<ReplayRequest, 'keys'>, revision: number, id: string): string {
   return `${keys === undefined ? 'replayed' : 'partial'}-rev${revision}-${id}.snapshot.db`;

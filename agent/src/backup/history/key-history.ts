@@ -15,6 +15,7 @@ import {
   type RpcResult,
   replayMinFreeBytes,
   type StoredSnapshot,
+  storedSnapshotsMax,
 } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { clientCredentials } from '../../certificates/client-certificate.js';
@@ -26,11 +27,12 @@ import { runInWorker } from '../../host/worker-process.js';
 import { findRestoreTool } from '../../member/binary/restore-tool.js';
 import { deviceOf } from '../../member/data/file-systems.js';
 import { localEndpoint } from '../../member/local-endpoint.js';
+import { listedEntries } from '../snapshots/listed-snapshots.js';
 import type { LogArchive } from '../snapshots/schedule.js';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
 import { Archiver } from './archiver.js';
-import { addBaseSnapshot, listBaseSnapshots, pruneBaseSnapshots } from './base-snapshots.js';
+import { addBaseSnapshot, listArchives, listBaseSnapshots, pruneBaseSnapshots } from './base-snapshots.js';
 import type { HistoryFiles } from './changes/scan-files.js';
 import type { ReplayRequest } from './kept-replays.js';
 import { KeptReplays, replayName } from './kept-replays.js';
@@ -108,7 +110,21 @@ export class KeyHistory implements LogArchive {
     }
   }
 
+  /** In a shared directory, this includes the archives of nodes that cannot report them. */
   async ranges(signal: AbortSignal): Promise<RecoverableRange[]> {
+    const ranges = await this.ownRanges(signal);
+    for (const archive of await this.otherArchives())
+      ranges.push(...(await this.run('ranges', archive, signal)));
+    return ranges.slice(0, storedSnapshotsMax);
+  }
+
+  private async otherArchives(): ReturnType<typeof listArchives> {
+    const store = await this.snapshots.store();
+    const listed = listedEntries(await store.listRestorable(), this.healer.lastAssessment());
+    return (await listArchives(store, listed)).filter(({ logDir }) => logDir !== store.logDir);
+  }
+
+  private async ownRanges(signal: AbortSignal): Promise<RecoverableRange[]> {
     const store = await this.snapshots.store();
     const bases = await listBaseSnapshots(store);
     if (bases.length === 0) return [];
@@ -128,7 +144,8 @@ export class KeyHistory implements LogArchive {
   ): ReturnType<HistoryJobs['resolve']> {
     await this.timeline.poll(true);
     const { logDir } = await this.snapshots.store();
-    return this.run('resolve', { ...request, logDir, timelineDir: this.timeline.directory }, signal);
+    const logDirs = [logDir, ...(await this.otherArchives()).map((archive) => archive.logDir)];
+    return this.run('resolve', { ...request, logDirs, timelineDir: this.timeline.directory }, signal);
   }
 
   async countDated(
@@ -235,7 +252,10 @@ export class KeyHistory implements LogArchive {
     return this.withReplay('normal', async (options, store) => {
       if (target === 'end') await this.archiver.flush();
       const stored = await store.find(sha256);
-      const position = uploaded ?? (await listBaseSnapshots(store)).find((base) => base.sha256 === sha256);
+      const archived = (await listArchives(store, await store.listRestorable()))
+        .flatMap(({ logDir, bases }) => bases.map((base) => ({ ...base, logDir })))
+        .find((base) => base.sha256 === sha256);
+      const position = uploaded ?? archived;
       if (stored === undefined || position === undefined)
         throw new Fault('failed', 'the snapshot is no longer on this host', 'coordinator snapshot list');
       // The result is rewritten, which could hide the damage. The coordinator checks a snapshot that it uploads.
@@ -245,7 +265,7 @@ export class KeyHistory implements LogArchive {
       const base = { ...position, file: store.pathOf(stored) };
       const log = uploaded
         ? { ...uploaded, file: partialUploadPath(store.uploadDir, uploaded.sha256) }
-        : { logDir: store.logDir };
+        : { logDir: archived?.logDir ?? store.logDir };
       const quotaBytes = effectiveQuota((await this.spec()).etcd);
       const job = {
         options: { ...options, ...(keys === undefined && { quotaBytes }) },
@@ -269,7 +289,7 @@ export class KeyHistory implements LogArchive {
   /** Starts from the previous snapshot if possible, because hardly any log follows the new one. */
   private async testReplay(history: string): Promise<string> {
     const { signal } = this.closing;
-    const ranges = (await this.ranges(signal)).filter((range) => range.history === history);
+    const ranges = (await this.ownRanges(signal)).filter((range) => range.history === history);
     const { name, sha256, from, until } = ranges.at(-2) ?? ranges.at(-1)!;
     const target = { revision: Math.min(until.revision, from.revision + testedRevisions), index: 0 };
     await this.withReplay('low', async (options, store) => {

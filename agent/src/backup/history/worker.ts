@@ -72,19 +72,21 @@ async function ranges({
 }
 
 async function resolve(job: {
-  logDir: string;
+  logDirs: readonly string[];
   timelineDir: string;
   history: string;
   atMs: number;
 }): Promise<TimeResolution> {
-  const { logDir, timelineDir, history, atMs } = job;
+  const { logDirs, timelineDir, history, atMs } = job;
   const recent = resolveTimeToRevision(await readTimeline(timelineDir, history), atMs);
   if (recent.kind !== 'unknown') return recent;
   // The archive can reach further back than the timeline.
-  const name = segmentAtTime(await listSegments(logDir, history), atMs);
-  for await (const { samples } of readSegments(logDir, history, name ? [name] : [])) {
-    const archived = resolveTimeToRevision(samples, atMs);
-    if (archived.kind === 'resolved') return archived;
+  for (const logDir of logDirs) {
+    const name = segmentAtTime(await listSegments(logDir, history), atMs);
+    for await (const { samples } of readSegments(logDir, history, name ? [name] : [])) {
+      const archived = resolveTimeToRevision(samples, atMs);
+      if (archived.kind === 'resolved') return archived;
+    }
   }
   return recent;
 }

@@ -2,7 +2,8 @@
  * Restores a snapshot to a data directory with etcdutl or etcdctl. The directory is built under a temporary name,
  * synced and then renamed, so the destination never contains a partial restore.
  */
-import { join } from 'node:path';
+import { constants, copyFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { featuresOf, type InitialMember, renderInitialCluster, timeoutMsForSize } from '@etcd-agent/etcd';
 import {
   chownAndSyncTree,
@@ -31,6 +32,8 @@ const outputName = 'output';
 export interface RestoreRequest {
   /** Snapshot path. The file must include etcd's checksum unless `checksum` is `none`. */
   readonly file: string;
+  /** Set if another node may be restoring the same file. */
+  readonly isShared?: boolean;
   /** Destination directory, which must not exist yet. */
   readonly dataDir: string;
   readonly name: string;
@@ -75,13 +78,19 @@ export async function runRestoreTool(
     throw new Fault('refused', `${request.dataDir} already exists; refusing to overwrite it`);
   const part = `${request.dataDir}.part`;
   await files.removeTree(part);
-  const bytes = await assertFreeSpace(files, request);
+  // The launcher opens its input to the user's group during the run. That would expose a file in a public directory,
+  // and the first node to finish would lock out the others.
+  const needsCopy =
+    launcher.user !== undefined && (request.isShared || !(await isInPrivateDirectory(files, request.file)));
+  const input = needsCopy ? join(part, 'input.db') : request.file;
+  const bytes = await assertFreeSpace(files, request, needsCopy ? 2 : 1);
   try {
     await files.makeDirectory(part, { mode: 0o700 });
+    if (needsCopy) await copyFile(request.file, input, constants.COPYFILE_FICLONE);
     const result = await runWithStallTimeout(launcher, {
       binary: restoreTool.path,
       directory: part,
-      input: request.file,
+      input,
       args: (visible) => argumentsOf(request, visible),
       environment: restoreEnvironment,
       timeoutMs: timeoutMsForSize(bytes),
@@ -89,6 +98,7 @@ export async function runRestoreTool(
     if (result.kind !== 'exited' || result.code !== 0) throw restoreFault(request, restoreTool.path, result);
     await files.move(join(part, outputName, 'member'), join(part, 'member'));
     await files.removeTree(join(part, outputName));
+    if (needsCopy) await files.remove(input);
     await chownAndSyncTree(part, request.owner);
     await files.move(part, request.dataDir);
   } catch (error) {
@@ -110,10 +120,21 @@ function restoreFault({ file }: RestoreRequest, restoreTool: string, result: Pro
   );
 }
 
-async function assertFreeSpace(files: Files, { file, dataDir }: RestoreRequest): Promise<number> {
+async function isInPrivateDirectory(files: Files, path: string): Promise<boolean> {
+  const parent = dirname(path);
+  const status = await files.stat(parent);
+  if (parent === path || status.kind !== 'directory') return false;
+  return (status.mode & 0o011) === 0 || (!status.link && isInPrivateDirectory(files, parent));
+}
+
+async function assertFreeSpace(
+  files: Files,
+  { file, dataDir }: RestoreRequest,
+  copies: number,
+): Promise<number> {
   const status = await files.stat(file);
   if (status.kind !== 'file') throw new Fault('failed', `${file} is missing or is not a file`);
-  const requiredBytes = status.size + walBytes + spareBytes;
+  const requiredBytes = copies * status.size + walBytes + spareBytes;
   const free = await files.freeBytes(dataDir);
   if (free >= requiredBytes) return status.size;
   throw new Fault(

@@ -6,7 +6,7 @@
  */
 
 import { agentKeyPrefix, EtcdError } from '@etcd-agent/etcd';
-import type { ProcessPriority } from '@etcd-agent/platform';
+import { FileError, ignoreErrors, type ProcessPriority } from '@etcd-agent/platform';
 import type { MemberSpec, SnapshotPolicy, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
 import { describeDefect, Fault } from '@etcd-agent/protocol';
 import type { HealAssessment } from '../../heal/assessment.js';
@@ -18,6 +18,7 @@ import { Mutex } from '../../host/mutex.js';
 import { type ClusterLock, withClusterLock } from '../../member/cluster-lock.js';
 import { BackupDateCheck } from '../uploads/date-check.js';
 import type { Uploader } from '../uploads/uploader.js';
+import { listedSnapshots } from './listed-snapshots.js';
 import {
   planRequestedSnapshot,
   planSnapshot,
@@ -37,6 +38,7 @@ import type { SnapshotHistory } from './snapshot-history.js';
 import type { Snapshots } from './snapshots.js';
 
 const rule = 'snapshot';
+const namedPathsMax = 5;
 const observeMsMax = 10_000;
 const observeMsMin = 1_000;
 const observationsPerPeriod = 20;
@@ -89,6 +91,7 @@ export class SnapshotSchedule {
   private isArchiveDue = false;
   private activity = 'this agent has just started';
   private reportedWait = '';
+  private reportedUncertain: string | undefined;
   private last: SnapshotScheduleView['last'] = null;
   private newestVerified: StoredSnapshot | undefined;
 
@@ -133,15 +136,28 @@ export class SnapshotSchedule {
     return Math.max(0, this.host.clock.now().getTime() - Date.parse(this.newestVerified.at));
   }
 
-  /** Returns the snapshots on this host, in creation order. */
+  /** Returns this node's snapshots, in creation order. */
   async stored(): Promise<StoredSnapshot[]> {
     const all = await (await this.snapshots.store()).list();
     return inCreationOrder(all, (at) => this.history.isDiscarded(at), this.host.clock.now().getTime());
   }
 
+  /** Like `stored`, with the other snapshots that the coordinator can restore through this node. */
+  async listed(): Promise<StoredSnapshot[]> {
+    return listedSnapshots(
+      await (await this.snapshots.store()).listRestorable(),
+      this.healer.lastAssessment(),
+      (at) => this.history.isDiscarded(at),
+      this.host.clock.now().getTime(),
+    );
+  }
+
   async view(): Promise<SnapshotScheduleView | null> {
     const policy = (await this.host.store.spec())?.snapshots;
-    return policy === undefined ? null : { policy, now: this.activity.slice(0, 1_000), last: this.last };
+    if (policy === undefined) return null;
+    const uncertain = await this.describeUncertain();
+    const now = uncertain === undefined ? this.activity : `${this.activity}; ${uncertain}`;
+    return { policy, now: now.slice(0, 1_000), last: this.last };
   }
 
   /** Takes a snapshot ahead of the schedule. Throws a Fault if that is unsafe or fails. */
@@ -318,6 +334,7 @@ export class SnapshotSchedule {
       this.failures = 0;
       this.last = { at: at(), ok: true, text };
       if (mayPrune) await this.prune(policy, 'all');
+      await this.reportUncertain();
     } catch (error) {
       this.failures += 1;
       this.failedMs = clock.monotonicMs();
@@ -346,6 +363,20 @@ export class SnapshotSchedule {
     await this.snapshots.remove(expired);
     const names = expired.map(({ name }) => name).join(', ');
     await this.healer.events.record('done', rule, `pruned old snapshots: ${names}`.slice(0, 1_000));
+  }
+
+  private async describeUncertain(): Promise<string | undefined> {
+    const paths = await (await this.snapshots.store()).listUncertain().catch(ignoreErrors(FileError));
+    if (paths === undefined || paths.length === 0) return undefined;
+    const more = paths.length > namedPathsMax ? ` and ${paths.length - namedPathsMax} more` : '';
+    return `kept because the owner is uncertain: ${paths.slice(0, namedPathsMax).join(', ')}${more}`;
+  }
+
+  private async reportUncertain(): Promise<void> {
+    const text = await this.describeUncertain();
+    if (text !== undefined && text !== this.reportedUncertain)
+      await this.healer.events.record('waiting', rule, text.slice(0, 1_000));
+    this.reportedUncertain = text;
   }
 
   private syncHistory(spec: MemberSpec): Promise<void> {

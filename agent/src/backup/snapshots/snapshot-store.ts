@@ -10,6 +10,7 @@
  *       incoming/           a snapshot being uploaded or taken
  *       trial/              a test restore or a replay in progress
  *
+ * A directory that the topology names has a different layout; see layout/shared-layout.ts.
  * Files without metadata were not created by the agent, so they are ignored and never deleted.
  */
 import { join } from 'node:path';
@@ -27,11 +28,19 @@ import {
 import * as z from 'zod';
 import type { AgentHost } from '../../host/agent-host.js';
 import { StateFile } from '../../host/state/state-file.js';
+import { type DirectoryLayout, PrivateLayout } from './layout/directory-layout.js';
+import type { Ownership } from './plan/backup-owner.js';
 import { type FoundDefect, type SnapshotMark, SnapshotMarks } from './retention/snapshot-marks.js';
 
 const testedVersionsSchema = z.record(z.string(), z.string());
 
 export type DefectiveSnapshot = StoredSnapshot & { readonly mark: SnapshotMark };
+
+export interface SnapshotEntry {
+  readonly snapshot: StoredSnapshot;
+  readonly mark: SnapshotMark | undefined;
+  readonly ownership: Ownership;
+}
 
 type Pause = () => Promise<void>;
 
@@ -40,37 +49,41 @@ export class SnapshotStore {
     private readonly files: Files,
     readonly directory: string,
     readonly marks: SnapshotMarks = new SnapshotMarks(files, systemClock),
+    readonly layout: DirectoryLayout = new PrivateLayout(files, directory),
   ) {}
 
-  get workDir(): string {
-    return join(this.directory, '.etcd-agent-work');
-  }
-
   get uploadDir(): string {
-    return join(this.workDir, 'incoming');
+    return join(this.layout.workDir, 'incoming');
   }
 
   get logDir(): string {
-    return join(this.directory, 'log');
+    return join(this.layout.homeDir, 'log');
   }
 
   get testRestoreDir(): string {
-    return join(this.workDir, 'trial');
+    return join(this.layout.workDir, 'trial');
   }
 
-  /** Creates the snapshot directories. Only the agent's user can access them. */
+  /** Creates the missing directories. Call this before writing to any of them. */
   async prepare(): Promise<void> {
-    await this.files.makeDirectory(this.directory, { mode: 0o700 });
-    await this.files.makeDirectory(this.workDir, { mode: 0o700 });
+    await this.layout.prepare();
     await this.files.makeDirectory(this.uploadDir, { mode: 0o700 });
   }
 
-  /** Returns the snapshots, oldest first. A wrong or damaged one is never verified. */
+  /** Returns this node's snapshots, oldest first. A wrong or damaged one is never verified. */
   async list(): Promise<StoredSnapshot[]> {
     return (await this.listWithMarks()).map(({ snapshot }) => snapshot);
   }
 
-  async listWithMarks(): Promise<{ snapshot: StoredSnapshot; mark: SnapshotMark | undefined }[]> {
+  async listWithMarks(): Promise<SnapshotEntry[]> {
+    return (await this.listRestorable()).filter(isOwn).slice(-storedSnapshotsMax);
+  }
+
+  /**
+   * Also returns the scheduled snapshots of the cluster's other nodes, and those whose owner is uncertain. The latter are
+   * never verified, so they are used only if the operator names them.
+   */
+  async listRestorable(): Promise<SnapshotEntry[]> {
     const { files, directory, marks } = this;
     if (!(await files.exists(directory))) return [];
     const names = await files.list(directory);
@@ -78,15 +91,27 @@ export class SnapshotStore {
     const reads = names
       .filter((name) => snapshotNameSchema.safeParse(name).success)
       .map(async (name) => {
+        const ownership = await this.ownershipOf({ name });
+        if (ownership.kind === 'foreign') return [];
         const snapshot = await this.metadataFile(name).read();
-        if (snapshot === undefined) return [];
+        // Copied metadata still names the original file, which may have another owner.
+        if (snapshot?.name !== name) return [];
+        if (ownership.kind === 'cluster' && snapshot.origin === 'received') return [];
         const mark = marks.mayExist(this.pathOf({ name }), paths) ? await this.markOf({ name }) : undefined;
-        return [{ snapshot: mark === undefined ? snapshot : { ...snapshot, verified: null }, mark }];
+        const isBackup = mark === undefined && ownership.kind !== 'uncertain';
+        return [{ snapshot: isBackup ? snapshot : { ...snapshot, verified: null }, mark, ownership }];
       });
-    return (await Promise.all(reads))
-      .flat()
-      .sort((a, b) => (a.snapshot.at < b.snapshot.at ? -1 : 1))
-      .slice(-storedSnapshotsMax);
+    return (await Promise.all(reads)).flat().sort((a, b) => (a.snapshot.at < b.snapshot.at ? -1 : 1));
+  }
+
+  /** Returns the paths that are kept because their owner is uncertain. */
+  async listUncertain(): Promise<string[]> {
+    const entries = (await this.listRestorable()).filter(({ ownership }) => ownership.kind === 'uncertain');
+    return [...entries.map(({ snapshot }) => this.pathOf(snapshot)), ...(await this.layout.leftovers())];
+  }
+
+  async owns(snapshot: Pick<StoredSnapshot, 'name'>): Promise<boolean> {
+    return (await this.ownershipOf(snapshot)).kind === 'own';
   }
 
   async listDefective(): Promise<DefectiveSnapshot[]> {
@@ -101,9 +126,11 @@ export class SnapshotStore {
     return (await this.listWithMarks()).flatMap(({ snapshot, mark }) => (mark ? [] : [snapshot]));
   }
 
-  /** Prefers a copy without a mark. */
+  /** Prefers a copy without a mark, and then this node's. */
   async find(sha256: string): Promise<StoredSnapshot | undefined> {
-    const copies = (await this.listWithMarks()).filter(({ snapshot }) => snapshot.sha256 === sha256);
+    const copies = (await this.listRestorable())
+      .filter(({ snapshot }) => snapshot.sha256 === sha256)
+      .sort((a, b) => Number(isOwn(b)) - Number(isOwn(a)));
     return (copies.find(({ mark }) => mark === undefined) ?? copies[0])?.snapshot;
   }
 
@@ -124,7 +151,7 @@ export class SnapshotStore {
   /**
    * Verifies a snapshot file and moves it into the store. The file must be fully written, synced to disk and on the
    * same file system as the store. If the contents do not match `sha256` or the embedded checksum, throws a Fault and
-   * leaves the file in place.
+   * leaves the file in place. The stored name can differ from the requested one.
    * @param digest the file's digest, if the caller computed it while writing
    */
   async add(
@@ -134,7 +161,15 @@ export class SnapshotStore {
     digest?: SnapshotDigestResult,
   ): Promise<StoredSnapshot> {
     const sum = digest === undefined ? await this.verify(from, sha256) : requireDigest(from, digest, sha256);
-    const snapshot: StoredSnapshot = { ...about, ...sum, verified: null };
+    const name = await this.layout.claim(about);
+    const snapshot: StoredSnapshot = { ...about, ...sum, name, verified: null };
+    const existing = await this.metadataFile(name).read();
+    if (
+      existing !== undefined &&
+      existing.sha256 !== sum.sha256 &&
+      (await this.files.exists(this.pathOf(snapshot)))
+    )
+      throw new Fault('failed', `${this.pathOf(snapshot)} already exists with other contents`);
     await this.writeMetadata(snapshot);
     await this.files.move(from, this.pathOf(snapshot));
     await this.marks.remove(this.pathOf(snapshot));
@@ -162,7 +197,7 @@ export class SnapshotStore {
       await this.verify(path, snapshot.sha256, pause);
     } catch (error) {
       if (!(error instanceof Fault || (error instanceof FileError && error.damaged))) throw error;
-      if (snapshot.origin === 'received') {
+      if (snapshot.origin === 'received' && (await this.owns(snapshot))) {
         await this.remove(snapshot);
         throw damagedCopyFault(error);
       }
@@ -216,18 +251,19 @@ export class SnapshotStore {
     if (!isNew || !(await this.files.exists(path))) return unverified;
     await this.marks.add(path, defect, known?.wasVerified ?? snapshot.verified !== null);
     // Earlier releases read only the metadata. They notice an altered file themselves, and it may yet be put back.
-    if (defect.kind !== 'altered') await this.writeMetadata(unverified).catch(ignoreErrors(FileError));
+    if (defect.kind !== 'altered' && (await this.owns(snapshot)))
+      await this.writeMetadata(unverified).catch(ignoreErrors(FileError));
     return unverified;
   }
 
-  /** For a wrong or damaged snapshot, the result is returned but not stored. */
+  /** For a wrong or damaged snapshot, or another node's, the result is returned but not stored. */
   async markVerified(
     snapshot: StoredSnapshot,
     { etcdVersion, ...content }: SnapshotContent & { readonly etcdVersion: string },
     at: string,
   ): Promise<StoredSnapshot> {
     const verified: StoredSnapshot = { ...snapshot, verified: { at, content } };
-    if ((await this.markOf(snapshot)) !== undefined) return verified;
+    if ((await this.markOf(snapshot)) !== undefined || !(await this.owns(snapshot))) return verified;
     await this.writeMetadata(verified);
     const stored = new Set((await this.list()).map(({ sha256 }) => sha256));
     const versions = Object.entries((await this.testedFile().read()) ?? {}).filter(([sha256]) =>
@@ -243,17 +279,23 @@ export class SnapshotStore {
 
   /**
    * Deletes a snapshot and its metadata. The snapshot is deleted first, so an interruption leaves only a harmless
-   * metadata file behind.
+   * metadata file behind. Does nothing unless this node owns the snapshot.
    */
   async remove(snapshot: StoredSnapshot): Promise<void> {
+    if (!(await this.owns(snapshot))) return;
     await this.files.remove(this.pathOf(snapshot));
     await this.metadataFile(snapshot.name).save(undefined);
     await this.marks.remove(this.pathOf(snapshot));
+    await this.layout.release(snapshot.name);
+  }
+
+  private ownershipOf({ name }: Pick<StoredSnapshot, 'name'>): Promise<Ownership> {
+    return this.layout.ownershipOf(name, () => this.metadataFile(name).read());
   }
 
   /** The versions are not in the metadata, because earlier releases ignore a snapshot with an unknown field there. */
   private testedFile(): StateFile<Record<string, string>> {
-    const path = join(this.directory, 'tested.json');
+    const path = join(this.layout.homeDir, 'tested.json');
     return new StateFile(this.files, path, { schema: testedVersionsSchema, onDamage: 'absent' });
   }
 
@@ -265,6 +307,10 @@ export class SnapshotStore {
   private writeMetadata(snapshot: StoredSnapshot): Promise<void> {
     return this.metadataFile(snapshot.name).save(storedSnapshotSchema.parse(snapshot));
   }
+}
+
+function isOwn({ ownership }: SnapshotEntry): boolean {
+  return ownership.kind === 'own';
 }
 
 const damaged = 'use a different snapshot of this cluster, or another copy of this file';

@@ -26,6 +26,7 @@ import { effectiveSpec } from '../../member/config/effective-spec.js';
 import { findQuarantine } from '../../member/data/data-dir.js';
 import type { ClusterAccess } from './compare-snapshot.js';
 import { copyDatabase } from './copy-database.js';
+import { Layouts } from './layout/layouts.js';
 import { assertRestorable } from './requirements.js';
 import { type RestoreRequest, restoreSnapshot } from './restore-snapshot.js';
 import { SnapshotMarks } from './retention/snapshot-marks.js';
@@ -50,6 +51,7 @@ export type RestoreDataDirRequest = Omit<RestoreRequest, 'file' | 'checksum'>;
 export class Snapshots {
   readonly task = new SingleTask();
   readonly marks: SnapshotMarks;
+  private readonly layouts: Layouts;
   private readonly pieces = new Mutex();
   /** The directory that a restore is writing. */
   private restoring: string | undefined;
@@ -59,6 +61,7 @@ export class Snapshots {
 
   constructor(private readonly host: AgentHost) {
     this.marks = new SnapshotMarks(host.files, host.clock);
+    this.layouts = new Layouts(host);
   }
 
   /** Describes the work that a scheduled snapshot must wait for. */
@@ -80,11 +83,14 @@ export class Snapshots {
     );
   }
 
-  /** Cleans up a test restore left by a previous agent process. Never rejects. */
+  /** Cleans up the test restore of a previous agent process, and takes over its other files. Never rejects. */
   async removeInterrupted(): Promise<void> {
-    const { testRestoreDir } = await this.store();
     await this.task
-      .run('cleaning up an interrupted test restore', () => removeTestRestores(this.host, testRestoreDir))
+      .run('cleaning up an interrupted test restore', async () => {
+        const { layout, testRestoreDir } = await this.store();
+        await removeTestRestores(this.host, testRestoreDir);
+        await layout.inherit();
+      })
       .catch((error: unknown) => this.host.log.error({ err: error }, 'cannot clean up a test restore'));
   }
 
@@ -233,8 +239,9 @@ export class Snapshots {
           'refused',
           `${snapshot.name} is a scheduled snapshot; the agent prunes it according to the snapshots section of the topology`,
         );
+      const removed = await store.owns(snapshot);
       await store.remove(snapshot);
-      return { removed: true };
+      return { removed };
     });
   }
 
@@ -249,7 +256,13 @@ export class Snapshots {
     await store.verifyStored(snapshot);
     this.restoring = `${order.dataDir}.part`;
     try {
-      await restoreSnapshot(this.host, { ...order, file, checksum: snapshot.seal });
+      const isShared = !(await store.owns(snapshot));
+      await restoreSnapshot(this.host, {
+        ...order,
+        file,
+        checksum: snapshot.seal,
+        ...(isShared && { isShared }),
+      });
     } finally {
       this.restoring = undefined;
     }
@@ -302,8 +315,9 @@ export class Snapshots {
    */
   async store(): Promise<SnapshotStore> {
     const { store, files, paths } = this.host;
-    const dir = (await store.spec())?.snapshots?.dir;
-    return new SnapshotStore(files, dir ?? paths.snapshotsDir, this.marks);
+    const spec = await store.spec();
+    const layout = await this.layouts.of(spec, files);
+    return new SnapshotStore(files, spec?.snapshots?.dir ?? paths.snapshotsDir, this.marks, layout);
   }
 
   /** Adds a completely transferred file to the store. A corrupt file is deleted so that a retry does not reuse it. */

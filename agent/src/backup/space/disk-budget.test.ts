@@ -40,10 +40,11 @@ async function setUp(changes: object = {}) {
 }
 
 test("a full disk costs older snapshots, but not the newest, a received one or another cluster's", async () => {
-  const { node, newest, enforce } = await setUp();
+  const { node, store, newest, enforce } = await setUp();
   const foreign = node.addSnapshot({ name: 'other-20250101T000000Z-rev1.snapshot.db' });
   const received = node.addSnapshot({ origin: 'received' });
-  expect(await enforce('idle')).toEqual([newest, foreign, received]);
+  expect(await enforce('idle')).toEqual([newest, received]);
+  expect(await store.listUncertain()).toEqual([store.pathOf(foreign)]);
 });
 
 test.each([

@@ -24,13 +24,17 @@ export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
   async 'snapshot.list'(_params, { snapshots, schedule }) {
     return {
       ...(await snapshots.list()),
-      snapshots: await schedule.stored(),
+      snapshots: await schedule.listed(),
       schedule: await schedule.view(),
     };
   },
   async 'snapshot.defects'(_params, { snapshots }) {
-    const defective = await (await snapshots.store()).listDefective();
-    return { defects: Object.fromEntries(defective.map(({ name, mark }) => [name, mark])) };
+    const entries = await (await snapshots.store()).listRestorable();
+    return {
+      defects: Object.fromEntries(
+        entries.flatMap(({ snapshot, mark }) => (mark ? [[snapshot.name, mark]] : [])),
+      ),
+    };
   },
   async 'snapshot.check'({ sha256, withWarnings }, { snapshots }) {
     const { defect, warnings } = await snapshots.check(sha256);
