@@ -3,7 +3,9 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeF
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { expectExit, programPaths, type TestCluster, testCluster, waitFor } from '../support/index.js';
+import { startProgram } from '../support/programs.js';
 import { releasedPrograms } from '../support/releases.js';
+import { clusterForTest } from '../support/test-cluster.js';
 import { needs } from '../tools/needs.js';
 import {
   listRecoveryWindows,
@@ -130,3 +132,50 @@ describe.runIf(needs('release 289817c6'))('a shared backup directory', () => {
     expect(new Set(ours.map((name) => modeOf(join(dir, name))))).toEqual(new Set([0o600, 0o700]));
   });
 });
+
+test.runIf(needs('release 289817c6'))(
+  "an earlier release's restore is resumed from a shared directory that also contains the data",
+  async (context) => {
+    const release = await releasedPrograms('289817c6');
+    const upgraded = await clusterForTest(context, { version: '3.5.30' });
+    const file = join(upgraded.dir, 'saved.db');
+    upgraded.writeTopology(
+      `${upgraded.topologyText()}snapshots: { every: 6h, minFreeBytes: 0, dir: ${upgraded.dir} }\n`,
+    );
+    for (const node of upgraded.nodes) node.agentProgram = release.agent;
+    await upgraded.prepare();
+    await upgraded.must(['bootstrap', '--yes']);
+    // The earlier release's nodes share their working files, so the restore must not overlap a snapshot.
+    await waitFor('a snapshot', async () => (await verifiedNames(upgraded)).length > 0, waitMs, 2_000);
+    await putKey(upgraded, 'key', 'saved');
+    await upgraded.must(['snapshot', 'save', file]);
+    await putKey(upgraded, 'key', 'later');
+    const running = startProgram(release.coordinator, [
+      '--state',
+      upgraded.stateDir,
+      'restore',
+      file,
+      '--yes',
+      '--confirm',
+      'test',
+    ]);
+    running.onLine((line) => {
+      if (line.startsWith('Stop etcd')) running.kill('SIGKILL');
+    });
+    expect((await running.ended).signal).toBe('SIGKILL');
+    rmSync(file);
+    for (const node of upgraded.nodes) {
+      await node.terminateAgent();
+      node.agentProgram = programPaths.agent;
+    }
+    chmodSync(upgraded.dir, 0o755);
+    await upgraded.startAgents();
+
+    await upgraded.must(['restore', '--resume'], { timeoutMs: waitMs });
+
+    expect(await valuesWithPrefix(upgraded, 'key')).toEqual(['saved']);
+    await upgraded.must(['snapshot', 'save', file, '--verify']);
+    expect((await upgraded.must(['snapshot', 'list'])).stdout).not.toContain('uncertain');
+    expect(modeOf(upgraded.dir)).toBe(0o755);
+  },
+);

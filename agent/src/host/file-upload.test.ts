@@ -22,7 +22,7 @@ it('an upload must be begun, resumes at its offset and deletes abandoned uploads
   await expect(receive(0, 'ab')).rejects.toThrow('no upload');
   expect(await begin()).toBe(0);
   await receive(0, 'ab');
-  writeFile(join(incoming, 'abandoned'));
+  writeFile(partialUploadPath(incoming, 'b'.repeat(64)));
   expect(await begin()).toBe(2);
   await receive(2, 'cd');
   expect(await begin()).toBe(4);

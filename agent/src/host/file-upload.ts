@@ -4,7 +4,7 @@
  * checksum of the complete upload.
  */
 import { join } from 'node:path';
-import { appendAt, type Files } from '@etcd-agent/platform';
+import { appendAt, type Files, isOwnPath } from '@etcd-agent/platform';
 import { type BinaryChunk, Fault, type FileChunk, formatBytes } from '@etcd-agent/protocol';
 
 /** Minimum free disk space to leave after an uploaded file has been received and unpacked. */
@@ -26,7 +26,7 @@ export function partialUploadPath(incoming: string, sha256: string): string {
 }
 
 /**
- * Starts or resumes an upload, and returns the number of bytes already received. Deletes all other files in the upload
+ * Starts or resumes an upload, and returns the number of bytes already received. Deletes our other files in the upload
  * directory. Throws a Fault if there is not enough disk space.
  */
 export async function beginUpload(
@@ -40,7 +40,7 @@ export async function beginUpload(
   for (const name of await files.list(incoming)) {
     // Delete files left behind by an earlier upload that was abandoned or only partially processed.
     const path = join(incoming, name);
-    if (path !== part) await files.removeTree(path);
+    if (path !== part && isOwnPath(path)) await files.removeTree(path);
   }
   const status = await files.stat(part);
   let received = status.kind === 'file' ? status.size : 0;
