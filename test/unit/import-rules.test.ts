@@ -71,6 +71,8 @@ const allowedMatches = [
   ...['replaceCoordinatorOption', 'refused a request from', "step = '', detail = ''"],
   // Formatting, which affects only the text itself.
   ...['command.startsWith(start)', "startsWith('waiting')", 'what.includes(path)'],
+  // Node.js's error code, which agents of every release pass on.
+  "why.includes('ECONNREFUSED')",
 ];
 
 const rules: readonly ImportRule[] = [
@@ -103,6 +105,11 @@ const rules: readonly ImportRule[] = [
     violation: mentions(
       /\bprocess\.(std(in|out|err)|cwd|exit|on|once)\b|\bconsole\.|node:(process|readline)/,
     ),
+  },
+  {
+    name: 'commands print through the control character filter, except for the raw value of `data get`',
+    of: (path) => layerOf(path) === 0 && !isTest(path) && !/\/(streams|run-command)\.ts$/.test(path),
+    violation: mentions(/\bprocess\.std(out|err)\.write\((?!value\))|\bconsole\./),
   },
   {
     name: 'a command file takes no lock and writes neither the state nor the audit log',

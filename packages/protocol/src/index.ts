@@ -272,6 +272,7 @@ export {
   webhookSettingsSchema,
   webhookStatusSchema,
 } from './schemas/spec/webhook.js';
+export { escapeControlCharacters } from './text/control-characters.js';
 export {
   formatGuardReasons,
   formatStepMessage,

@@ -2,6 +2,8 @@
  * `etcd-agent status` explains this node from its files and from etcd itself, so it needs no running agent. It changes
  * nothing. The exit code says whether the agent's configuration and state are readable, not whether etcd is healthy.
  */
+
+import { escapeControlCharacters } from '@etcd-agent/protocol';
 import { ConfigError, type ConfigSources, readConfig } from '../../host/config.js';
 import { statusDocument } from './document.js';
 import { observeStatus } from './observe.js';
@@ -25,7 +27,8 @@ export async function runStatus(sources: ConfigSources, output: string): Promise
     throw configError ?? error;
   });
   const document = statusDocument(await observeStatus({ config, problems }, state, sources.environment));
-  process.stdout.write(output === 'json' ? `${JSON.stringify(document, null, 2)}\n` : statusTable(document));
+  const text = output === 'json' ? `${JSON.stringify(document, null, 2)}\n` : statusTable(document);
+  process.stdout.write(escapeControlCharacters(text));
   const failure = configError ?? state.errors[0];
   if (failure !== undefined) throw failure;
 }

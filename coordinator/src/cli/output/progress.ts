@@ -1,5 +1,8 @@
 /** Reports progress on stderr. Shows a spinner for each phase if stderr is a terminal, and plain lines otherwise. */
+
+import { escapeControlCharacters } from '@etcd-agent/protocol';
 import type { Progress } from '../../base/progress.js';
+import { writeStderr } from './streams.js';
 
 /** Minimum terminal width for showing spinners. On a narrower terminal, the spinner lines would wrap. */
 const columnsMin = 40;
@@ -17,23 +20,23 @@ export function createProgressReporter(environment: NodeJS.ProcessEnv = process.
 let showBelowSpinner: ((text: string) => void) | undefined;
 
 export function printNotice(text: string): void {
-  if (showBelowSpinner === undefined) process.stderr.write(`  ${text}\n`);
+  if (showBelowSpinner === undefined) writeStderr(`  ${text}\n`);
   else showBelowSpinner(text);
 }
 
 const plainProgress: Progress = {
   async phase(title, run) {
     const startedAt = performance.now();
-    process.stderr.write(`${title} ...\n`);
+    writeStderr(`${title} ...\n`);
     let last = '';
     const value = await run({
       note: (text) => {
         if (text === last) return;
         last = text;
-        process.stderr.write(`  ${text}\n`);
+        writeStderr(`  ${text}\n`);
       },
     });
-    process.stderr.write(`${title}: done (${seconds(startedAt)})\n`);
+    writeStderr(`${title}: done (${seconds(startedAt)})\n`);
     return value;
   },
 };
@@ -46,10 +49,10 @@ const spinnerProgress: Progress = {
     const tasks = new Listr(
       [
         {
-          title,
+          title: escapeControlCharacters(title),
           task: async (_context, task) => {
             const note = (text: string) => {
-              task.output = text;
+              task.output = escapeControlCharacters(text);
             };
             showBelowSpinner = note;
             try {
@@ -57,7 +60,7 @@ const spinnerProgress: Progress = {
             } finally {
               showBelowSpinner = undefined;
             }
-            task.title = `${title} (${seconds(startedAt)})`;
+            task.title = `${task.title} (${seconds(startedAt)})`;
           },
         },
       ],

@@ -1,9 +1,9 @@
 /** Tests the stdout formats: a single JSON or YAML document, awk-friendly tables and etcdctl-compatible lines. */
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { parse } from 'yaml';
 import { endpointHealthLine, formatGoDuration } from './members.js';
-import { renderView } from './render.js';
+import { printView, renderView } from './render.js';
 import { renderTable } from './table.js';
 
 describe('a view', () => {
@@ -101,5 +101,26 @@ describe('etcdctl-compatible output', () => {
     expect(
       endpointHealthLine({ ...endpoint, health: { kind: 'unhealthy', why: 'context deadline exceeded' } }),
     ).toBe('https://10.0.0.1:2379 is unhealthy: failed to commit proposal: context deadline exceeded');
+  });
+});
+
+describe('control characters', () => {
+  const text = 'a\x1b]0;title\x07\r\n\x9b2J\x7f\\\x85';
+
+  it.each(['table', 'json', 'yaml'] as const)('are escaped in %s output and its notes', (format) => {
+    const streams = [process.stdout, process.stderr].map((each) =>
+      vi.spyOn(each, 'write').mockReturnValue(true),
+    );
+    const document = { kind: 'Thing', text, alone: '\x9b', lines: 'a\n\x85\nb' };
+    printView({ document, table: text, notes: [text] }, format);
+    const [stdout, stderr] = streams.map(({ mock }) => String(mock.calls[0]![0]));
+    vi.restoreAllMocks();
+    expect(stderr).toBe('a\\u001b]0;title\\u0007\n\\u009b2J\\u007f\\\\u0085\n');
+    expect(stdout).not.toMatch(/(?!\n)\p{Cc}/u);
+    if (format !== 'table') expect(parse(stdout!)).toMatchObject(document);
+  });
+
+  it('in a cell cannot add a row or reorder the text', () => {
+    expect(renderTable(['USER', 'N'], [['a\nroot\u202e', '1']])).toBe('USER     N\na root?  1');
   });
 });

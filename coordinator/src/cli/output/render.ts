@@ -1,11 +1,12 @@
 /** Renders a command's result as a table, JSON or YAML. */
 import { stringify } from 'yaml';
 import { apiVersion, type CommandView, type OutputFormat } from '../../base/view.js';
+import { writeStderr, writeStdout } from './streams.js';
 
 /** Prints the result on stdout and its notes on stderr. */
 export function printView(view: CommandView, format: OutputFormat): void {
-  process.stdout.write(renderView(view, format));
-  for (const note of view.notes ?? []) process.stderr.write(`${note}\n`);
+  writeStdout(renderView(view, format));
+  for (const note of view.notes ?? []) writeStderr(`${note}\n`);
 }
 
 /** Returns newline-terminated text for stdout, or an empty string if the view has nothing to print. */

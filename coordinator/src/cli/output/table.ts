@@ -1,5 +1,6 @@
 /** Formats kubectl-style tables with space-separated columns, uppercase headers and no borders, so awk can parse them. */
 import Table from 'cli-table3';
+import { sanitizeForTerminal } from './terminal-text.js';
 
 const none = '';
 const borderless = {
@@ -22,7 +23,7 @@ const borderless = {
 
 /** Renders a table without trailing spaces. Empty cells are printed as `-` so that every row has the same column count. */
 export function renderTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const body = rows.map((row) => row.map((cell) => (cell === '' ? '-' : cell)));
+  const body = rows.map((row) => row.map((cell) => (cell === '' ? '-' : sanitizeForTerminal(cell))));
   const lines = isPlain(head, body) ? padded([head, ...body]) : drawn(head, body);
   return lines.map((line) => line.trimEnd()).join('\n');
 }

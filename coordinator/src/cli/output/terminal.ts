@@ -1,13 +1,15 @@
 /** Implements the Terminal interface using stdin and stderr. */
 import { createInterface, type Interface } from 'node:readline/promises';
 import { isatty } from 'node:tty';
+import { escapeControlCharacters } from '@etcd-agent/protocol';
 import type { Terminal } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
+import { writeStderr } from './streams.js';
 
 export function processTerminal(): Terminal {
   const output = process.stderr;
   return {
-    show: (text) => void output.write(`${text}\n`),
+    show: (text) => writeStderr(`${text}\n`),
     prompt:
       isatty(0) && output.isTTY
         ? (question) => promptOnTerminal(createInterface({ input: process.stdin, output }), question)
@@ -23,7 +25,7 @@ export async function promptOnTerminal(terminal: Interface, question: string): P
   const closed = new Promise<never>((_, reject) => terminal.once('close', () => reject(interrupted)));
   closed.catch(() => {});
   try {
-    return await Promise.race([terminal.question(question), closed]);
+    return await Promise.race([terminal.question(escapeControlCharacters(question)), closed]);
   } catch (error) {
     // Depending on the Node version, Ctrl-C and Ctrl-D may reject the prompt with AbortError before `close` is emitted.
     // Treat that as an interruption too.

@@ -44,10 +44,11 @@ export async function runCommand<Name extends CommandName>(name: Name, parsed: C
     process.exitCode = exitCodes[view.exit ?? 'ok'];
   } catch (error) {
     const { formatFailure } = await import('../output/format-failure.js');
+    const { writeStderr } = await import('../output/streams.js');
     const errors = context?.usedStateDir
       ? await (await import('../commands/damaged-state.js')).explainWithStateDamage(context.stateDir, error)
       : [error];
-    for (const each of errors) process.stderr.write(formatFailure(each).text);
+    for (const each of errors) writeStderr(formatFailure(each).text);
     process.exitCode = formatFailure(error).exitCode;
   }
   if (context?.usedStateDir && !definition.skipsStateBackup) await backUpIfLocked(context);

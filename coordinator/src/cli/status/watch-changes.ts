@@ -4,7 +4,6 @@ import { exitCodes } from '../../base/failure.js';
 import { apiVersion, type OutputFormat } from '../../base/view.js';
 import type { LiveStatusDocument, TimelineEntry } from '../../cluster/live/document.js';
 import type { StatusObservation } from './observer.js';
-import { escapeControlCharacters } from './terminal-text.js';
 import { clusterStateLines, isLiveDocumentStale, timelineLine } from './watch-frame.js';
 
 /** Values that change all the time in a healthy cluster, and do not count as a change. */
@@ -41,9 +40,7 @@ export function statusChangeFormatter(
     if (format !== 'table') {
       const data = { apiVersion, ...scriptDocument(document, status) };
       if (!isNew(data, cluster)) return '';
-      return escapeControlCharacters(
-        format === 'json' ? `${JSON.stringify(data)}\n` : `---\n${stringify(data, { lineWidth: 0 })}`,
-      );
+      return format === 'json' ? `${JSON.stringify(data)}\n` : `---\n${stringify(data, { lineWidth: 0 })}`;
     }
     const events = cluster === null ? [] : newEntries(cluster.timeline).map(timelineLine);
     const [first, ...rest] = clusterStateLines(document);

@@ -10,7 +10,7 @@ import type {
 import { archiveSummary } from '../../cluster/status/backups/archived-log.js';
 import { healthText } from '../output/members.js';
 import { renderTable } from '../output/table.js';
-import { sanitizeForTerminal, truncateToWidth, wrapToWidth } from './terminal-text.js';
+import { sanitizeForTerminal, truncateToWidth, wrapToWidth } from '../output/terminal-text.js';
 
 export interface StyledLine {
   /** Contains no control characters. */

@@ -1,3 +1,4 @@
+import { escapeControlCharacters } from '@etcd-agent/protocol';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
@@ -5,8 +6,8 @@ import { nextStep } from '../../base/advice/next-step.js';
 import type { LiveCluster, LiveStatusDocument } from '../../cluster/live/document.js';
 import { healStatusOf } from '../../testing/healing.js';
 import { liveSamples } from '../../testing/live-samples.js';
+import { truncateToWidth, wrapToWidth } from '../output/terminal-text.js';
 import { agentActivity, liveAdvice } from './live-cluster.js';
-import { truncateToWidth, wrapToWidth } from './terminal-text.js';
 import { statusChangeFormatter } from './watch-changes.js';
 import { renderWatchFrame } from './watch-frame.js';
 import { repaintChangedRows } from './watch-screen.js';
@@ -108,7 +109,9 @@ test.each(Object.entries(liveSamples))(
       expect(text).not.toContain('\u202e');
     }
     for (const format of ['json', 'yaml'] as const)
-      expect(statusChangeFormatter(format)(document, { ...status, escapes })).not.toMatch(controls);
+      expect(
+        escapeControlCharacters(statusChangeFormatter(format)(document, { ...status, escapes })),
+      ).not.toMatch(controls);
   },
 );
 

@@ -66,3 +66,23 @@ it.each([
 ])('removes user names, tokens and keys from a plain-text auth message: %s', (message) => {
   expect(redactForSharing(`${message}\nnext`)).toMatch(/^(?!.*alice).+ \[request removed\]\nnext$/);
 });
+
+it.each([
+  `"steps":["trace[1] 'marshal mvccpb.KeyValue' {req_type:put; key:/alice; req_size:25; } (duration: 1s)"]`,
+  `"steps":["trace[1] 'range keys from bolt db' {req_type:range; range_begin:/alice; range_end:; }"]`,
+  '"msg":"revoked a permission on range","role-name":"app","key":"/alice","range-end":"/alice0"}',
+  '"msg":"range failed to find revision pair","key":"alice=="}',
+  '"msg":"failed","keys":["/alice"]}',
+  '"msg":"failed","request key":"/alice"}',
+  '"msg":"found command name","common-name":"alice"}',
+  String.raw`"message":"etcd exited: {\"level\":\"panic\",\"key\":\"/alice\"}"`,
+])('removes keys from trace steps and log fields: %s', (line) => {
+  expect(redactForSharing(`${line}\nnext`)).toMatch(/^(?!.*alice).+\[request removed\]\nnext$/);
+});
+
+it.each(['pki: { key: { algo: ecdsa } }', '{"keys":12,"key":"[redacted]","msg":"saved"}'])(
+  'keeps %s',
+  (line) => {
+    expect(redactForSharing(line)).toBe(line);
+  },
+);

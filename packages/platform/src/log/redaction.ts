@@ -89,8 +89,11 @@ function isSecret(name: string): boolean {
  * may contain any character, including quotes.
  */
 const request = /\b(?:(?:key|range_end|value|(?:hashed_)?password):\s*|(?:username|name|user):)\\*["'].*$/gm;
-/** The same for the trace of a slow request, whose keys are not quoted, and for messages about a user. */
-const unquotedRequest = /(?:\{(?:key|range_begin):|"user[-_ ]?name":).*$/gm;
+/** The same for the trace of a slow request, whose keys are not quoted. In a transaction, they follow another field. */
+const tracedRequest = /(?:\{|; )(?:key|range_begin|range_end):.*$/gm;
+/** The same for the fields of a JSON log line. The quotes are escaped if one of our messages contains the line. */
+const requestField =
+  /\\{0,7}"(?:user[-_ ]?name\\*":|(?:user|common-name|token|keys?|value|range-end|request[- ](?:key|path|uri)|V2request)\\*":(?!"\[redacted)\[?\\*").*$/gm;
 /** The plain-text auth messages of etcd 3.3 and 3.4, up to the user name, token or key. The journal omits their prefix. */
 const authMessage =
   /\b((?:new|deleted a|of a|password for|access for|request to|permission of|to check|created|updated|deleted|authenticated|auth:) user:?|role \S+ (?:to|from|for) user|user(?= .* is already granted role )|invalid user name|(?:deleting|invalid auth|jwt) token:?|(?:revoked|permission of) key|found common name|authorized(?= .*, token is )) .*$/gm;
@@ -103,6 +106,7 @@ const authMessage =
 export function redactForSharing(text: string): string {
   return redactText(text)
     .replace(request, '[request removed]')
-    .replace(unquotedRequest, '[request removed]')
+    .replace(tracedRequest, '[request removed]')
+    .replace(requestField, '[request removed]')
     .replace(authMessage, '$1 [request removed]');
 }

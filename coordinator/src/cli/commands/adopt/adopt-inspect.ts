@@ -27,6 +27,7 @@ import {
 } from '../../../operations/adopt/inspect/topology-file.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
+import { sanitizeForTerminal } from '../../output/terminal-text.js';
 import { foreignConnectionFromFlags } from './foreign-connection.js';
 
 export async function adoptInspectHandler(
@@ -116,7 +117,7 @@ function memberDocument(
 function inspectionText(facts: InspectionFacts, { members, findings }: AdoptionInspection): string {
   const sections = [
     `Cluster ${facts.clusterId}: authentication ${facts.authentication}, v2 API ${facts.v2.api}`,
-    printableTable(
+    tableUnlessEmpty(
       ['MEMBER', 'ID', 'ROLE', 'HEALTH', 'VERSION', 'DATABASE', 'PEER-URLS', 'CLIENT-URLS'],
       members
         .map((each) => memberDocument(each, findings))
@@ -131,7 +132,7 @@ function inspectionText(facts: InspectionFacts, { members, findings }: AdoptionI
           row.clientURLs.join(','),
         ]),
     ),
-    printableTable(
+    tableUnlessEmpty(
       ['TLS-PORT', 'CLIENT-CERT', 'SUBJECT', 'ISSUER', 'EXPIRES', 'SHA-256'],
       facts.ports.map(({ url, clientCertificate, certificate }) => [
         url,
@@ -144,7 +145,7 @@ function inspectionText(facts: InspectionFacts, { members, findings }: AdoptionI
     ),
     facts.authentication === 'enabled' && facts.users === null
       ? 'The users are not listed, because that requires the root role.'
-      : printableTable(
+      : tableUnlessEmpty(
           ['USER', 'ROLES'],
           (facts.users ?? []).map(({ name, roles }) => [name, roles.join(',')]),
         ),
@@ -197,20 +198,10 @@ function findingText(group: readonly InspectionFinding[]): string {
   ]);
 }
 
-function printableTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  return rows.length === 0
-    ? ''
-    : renderTable(
-        head,
-        rows.map((row) => row.map(printable)),
-      );
+function tableUnlessEmpty(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  return rows.length === 0 ? '' : renderTable(head, rows);
 }
 
 function lines(all: readonly string[]): string {
-  return all.map(printable).join('\n');
-}
-
-/** Names and paths come from the inspected cluster, so they must not be able to control the terminal. */
-function printable(text: string): string {
-  return text.replace(/\p{Cc}/gu, '?');
+  return all.map(sanitizeForTerminal).join('\n');
 }

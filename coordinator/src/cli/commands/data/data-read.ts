@@ -8,6 +8,7 @@ import { decodeUtf8, formatKey, parseEscapedKey } from '../../../operations/data
 import { countKeys, type KeyListing, listKeys, readKey } from '../../../operations/data/keys/list-keys.js';
 import type { KeyGroupCounter } from '../../../operations/data/keys/plan/group-counts.js';
 import type { CliOptions } from '../../definitions/index.js';
+import { writeStdout } from '../../output/streams.js';
 import { renderTable } from '../../output/table.js';
 
 export async function dataListHandler(
@@ -64,7 +65,7 @@ async function print(keys: readonly KeyMetadata[], format: OutputFormat): Promis
   });
   const head = format === 'yaml' ? '- ' : '';
   const text = lines.map((line) => `${head}${line}\n`).join('');
-  if (!process.stdout.write(text)) await once(process.stdout, 'drain');
+  if (!writeStdout(text)) await once(process.stdout, 'drain');
 }
 
 /** Prints a key's raw value. JSON and YAML output also include the key's revisions. */

@@ -14,7 +14,9 @@ import {
 import { type EventQuery, queryEvents, streamEvents } from '../../../cluster/events/query-events.js';
 import type { NodeEvent } from '../../../cluster/events/read-events.js';
 import type { CliOptions } from '../../definitions/index.js';
+import { writeStderr, writeStdout } from '../../output/streams.js';
 import { renderTable } from '../../output/table.js';
+import { sanitizeForTerminal } from '../../output/terminal-text.js';
 
 export async function eventsHandler(
   { stateDir }: CommandContext,
@@ -67,9 +69,9 @@ async function followEvents(stateDir: string, query: EventQuery, format: OutputF
   process.stdout.once('close', () => controller.abort());
   await streamEvents(stateDir, query, {
     emit: (batch) => {
-      for (const event of batch) process.stdout.write(eventLine(event, format));
+      for (const event of batch) writeStdout(eventLine(event, format));
     },
-    notify: (text) => process.stderr.write(`${text}\n`),
+    notify: (text) => writeStderr(`${text}\n`),
     signal: controller.signal,
   });
   return { document: undefined, table: undefined };
@@ -88,7 +90,7 @@ function eventLine(event: NodeEvent, format: OutputFormat): string {
   switch (format) {
     case 'table': {
       const { at, node, kind, rule, message } = event;
-      return `${at}  ${node}  ${kind.padEnd('operator'.length)}  ${rule}  ${message}\n`;
+      return `${at}  ${node}  ${kind.padEnd('operator'.length)}  ${rule}  ${sanitizeForTerminal(message)}\n`;
     }
     case 'json':
       return `${JSON.stringify(document)}\n`;

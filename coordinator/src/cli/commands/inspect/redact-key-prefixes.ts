@@ -2,6 +2,8 @@
  * Removes the applications' key prefixes from a support bundle. Agents report the largest ones if the data nears the
  * quota. The coordinator removes them, because older agents do not, and because `status` needs them for its advice.
  */
+
+import { redactForSharing } from '@etcd-agent/platform';
 import { keyPrefixListLabel } from '@etcd-agent/protocol';
 
 const removed = '[key prefixes removed]';
@@ -17,5 +19,5 @@ export function redactKeyPrefixes(text: string): string {
 /** A replacer for `JSON.stringify`, which keeps the document valid. */
 export function redactKeyPrefixField(name: string, value: unknown): unknown {
   if (typeof value !== 'string') return value;
-  return evidenceField.test(name) ? removed : redactKeyPrefixes(value);
+  return evidenceField.test(name) ? removed : redactForSharing(redactKeyPrefixes(value));
 }

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import type { CliOptions } from '../../definitions/index.js';
+import { writeStdout } from '../../output/streams.js';
 import { openStatusObserver } from '../../status/observer.js';
 import { statusChangeFormatter } from '../../status/watch-changes.js';
 import {
@@ -26,9 +27,7 @@ export async function watchStatusHandler(
 
   if (format !== 'table' || !process.stdout.isTTY || process.env.TERM === 'dumb') {
     const changes = statusChangeFormatter(format);
-    const unsubscribe = observer.subscribe((document, status) =>
-      process.stdout.write(changes(document, status)),
-    );
+    const unsubscribe = observer.subscribe((document, status) => writeStdout(changes(document, status)));
     await aborted;
     unsubscribe();
     return { document: undefined, table: undefined };

@@ -7,6 +7,7 @@ import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { apiVersion, type CommandView, type OutputFormat } from '../../../base/view.js';
 import type { CliOptions } from '../../definitions/index.js';
+import { writeStdout } from '../../output/streams.js';
 import { openStatusObserver } from '../../status/observer.js';
 import { signInTokenTtlMs } from '../../ui/access.js';
 import { readPageAssets } from '../../ui/assets.js';
@@ -30,7 +31,7 @@ export async function uiHandler(
     );
   });
   const interrupted = new Promise((resolve) => process.once('SIGINT', resolve).once('SIGTERM', resolve));
-  const printLink = () => void process.stdout.write(linkText(server.newLink(), format));
+  const printLink = () => void writeStdout(linkText(server.newLink(), format));
   process.on('SIGUSR2', printLink);
   onEnter(printLink);
   printLink();

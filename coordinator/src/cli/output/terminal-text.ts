@@ -5,11 +5,6 @@ export function sanitizeForTerminal(text: string): string {
   return text.replace(/[\t\n]/g, ' ').replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, '?');
 }
 
-/** Escapes the control characters that JSON and YAML serializers leave in quoted strings. */
-export function escapeControlCharacters(serialized: string): string {
-  return serialized.replace(/[\u007f-\u009f]/g, (found) => `\\u00${found.charCodeAt(0).toString(16)}`);
-}
-
 export function truncateToWidth(text: string, columns: number): string {
   return prefixOf(text, columns) === text ? text : `${prefixOf(text, columns - 1)}>`;
 }
