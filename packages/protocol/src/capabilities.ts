@@ -59,6 +59,8 @@ export const capabilityLevels = {
   retirement: 13,
   /** `snapshot.check` accepts `withWarnings`. */
   snapshotWarnings: 13,
+  /** `preflight.begin` accepts `sparesMemberPorts`. */
+  sparedMemberPorts: 13,
 } as const;
 
 export type Capability = keyof typeof capabilityLevels;

@@ -1,6 +1,7 @@
 import { Server } from 'node:net';
 import { join } from 'node:path';
-import { afterEach, expect, test, vi } from 'vitest';
+import { freeLoopbackPorts, probeListen } from '@etcd-agent/platform';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import * as binaries from '../../member/binary/etcd-binary.js';
 import * as dataDirs from '../../member/data/data-dir.js';
 import { FakeNode } from '../../member/testing/fake-node.js';
@@ -60,4 +61,26 @@ test.each([
   const preflight = new Preflight(host, { onClose() {} } as never);
   preflight.listen = async () => ({ kind: 'listening' });
   expect((await preflight.begin({ dataDir } as never)).disk).toEqual({ directory: join(root, expected) });
+});
+
+test.each([
+  ["a stopped member's port is not bound", true, true, 'ownEtcd'],
+  ["a port in another installation's etcd.conf is bound", false, true, 'listening'],
+  ['an older coordinator gets the listener that it expects', true, false, 'listening'],
+])('%s', async (_, isMember, isCurrent, kind) => {
+  const node = new FakeNode();
+  const { host, dataDir, paths } = node;
+  node.service = 'inactive';
+  const [client, peer] = (await freeLoopbackPorts(2)).map((port) => ({ host: '127.0.0.1', port }));
+  if (isMember) await host.store.saveSpec(node.spec);
+  await host.files.makeDirectory(paths.etcdConfigDir, { mode: 0o700 });
+  await host.files.writeAtomic(paths.etcdConf, `ETCD_LISTEN_PEER_URLS="https://127.0.0.1:${peer!.port}"\n`, {
+    mode: 0o600,
+  });
+  const preflight = new Preflight(host, { onClose() {} } as never);
+  onTestFinished(() => preflight.end());
+  const params = { dataDir, client: client!, peer: peer!, nonce: 'nonce' };
+  const { ports } = await preflight.begin({ ...params, ...(isCurrent && { sparesMemberPorts: true }) });
+  expect(ports).toEqual({ client: { kind: 'listening' }, peer: { kind } });
+  expect((await probeListen('127.0.0.1', peer!.port)).kind).toBe(kind === 'ownEtcd' ? 'free' : 'inUse');
 });

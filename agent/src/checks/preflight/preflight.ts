@@ -30,6 +30,7 @@ import { etcdBinaryPath, inspectActiveBinary } from '../../member/binary/etcd-bi
 import { effectiveSpec } from '../../member/config/effective-spec.js';
 import { classifyDataDir } from '../../member/data/data-dir.js';
 import { summarizeService } from '../../member/service/summarize-service.js';
+import { memberPortState } from '../rehearsal/check-host.js';
 import { diskFacts } from './disk-facts.js';
 import { environmentFacts } from './environment-facts.js';
 
@@ -75,10 +76,12 @@ export class Preflight {
     const reading =
       services.kind === 'systemd' ? await (services as SystemdServiceManager).readUnit() : undefined;
     const etcdRuns = state.kind === 'active' || state.kind === 'activating';
-    const [client, peer] = await Promise.all([
-      this.listen(params.client, params.nonce, etcdRuns),
-      this.listen(params.peer, params.nonce, etcdRuns),
-    ]);
+    const sparesPorts = params.sparesMemberPorts === true && spec !== undefined;
+    const checkPort = async (at: EndpointAddress): Promise<PortState> => {
+      const member = sparesPorts ? await memberPortState(host, at) : undefined;
+      return member ?? this.listen(at, params.nonce, etcdRuns);
+    };
+    const [client, peer] = await Promise.all([checkPort(params.client), checkPort(params.peer)]);
     const retirement = await store.retirement();
     const owner = retirement === undefined ? spec : retiredMember(retirement);
     const dataDir = await classifyDataDir(files, params, { record, spec: owner });

@@ -106,7 +106,10 @@ function probePort(nonce: string, target: ProbeTarget): Promise<Outcome> {
     socket.on('data', (chunk) => {
       text = (text + chunk.toString('utf8')).slice(0, 1024);
     });
-    socket.on('error', (error) => finish(connected ?? failed(error.message)));
+    // If a name has several addresses, the error has a code but no message.
+    socket.on('error', ({ message, code }: NodeJS.ErrnoException) =>
+      finish(connected ?? failed(message || String(code))),
+    );
     socket.on('end', () => finish(readGreeting(text, nonce) ?? connected!));
   });
 }

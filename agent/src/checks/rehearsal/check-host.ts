@@ -42,9 +42,7 @@ export async function checkHost(
     if (checked.some((other) => endpointsOverlap(other, endpoint)))
       return { kind: 'failed', why: 'another URL of this member uses the same port' };
     checked.push(endpoint);
-    return own.some((other) => endpointsOverlap(other, endpoint))
-      ? ownPortState(host, endpoint)
-      : listen(endpoint);
+    return (await memberPortState(host, endpoint)) ?? listen(endpoint);
   };
   const problems: string[] = [];
   let awaitsProbe = false;
@@ -67,6 +65,15 @@ export async function checkHost(
     host.files.readRange(database, offset, length),
   ).catch(() => null);
   return { problems, awaitsProbe, databaseBytes };
+}
+
+/** Checks a port of the local member without binding it. Returns undefined for any other port. */
+export async function memberPortState(
+  host: AgentHost,
+  endpoint: EndpointAddress,
+): Promise<PortState | undefined> {
+  const own = await ownEndpoints(host);
+  return own.some((other) => endpointsOverlap(other, endpoint)) ? ownPortState(host, endpoint) : undefined;
 }
 
 /** Whether `endpoint` replaces a wildcard listener. In that case, the running etcd already answers at the new address. */

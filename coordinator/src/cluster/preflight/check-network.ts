@@ -66,7 +66,7 @@ export function checkPort(
     case 'listening':
       return preflightFinding(nodeAddress, check, 'ok', `${at} is free`);
     case 'ownEtcd':
-      return preflightFinding(nodeAddress, check, 'ok', `${at} is in use by this node's etcd`);
+      return preflightFinding(nodeAddress, check, 'ok', `${at} belongs to this node's etcd`);
     case 'inUse':
       return preflightFinding(
         nodeAddress,
@@ -110,7 +110,8 @@ export function checkReachability(
   report: PreflightReport,
   all: readonly PreflightReport[],
 ): PreflightFinding[] {
-  const { nodeAddress, probes } = report;
+  const { nodeAddress } = report;
+  const probes = report.probes.filter((probe) => !isRefusedByStoppedMember(probe, all));
   return (['agent', 'client', 'peer'] as const).map((listener) => {
     const failed = probes.flatMap(({ target, outcome, ms }) =>
       target.door === listener && outcome.kind === 'failed'
@@ -128,7 +129,7 @@ export function checkReachability(
           nodeAddress,
           `reach-${listener}`,
           'ok',
-          count === 0 ? 'no other nodes' : `reaches ${count} node${count === 1 ? '' : 's'}`,
+          report.probes.length === 0 ? 'no other nodes' : `reaches ${count} node${count === 1 ? '' : 's'}`,
         )
       : preflightFinding(
           nodeAddress,
@@ -140,6 +141,17 @@ export function checkReachability(
           },
         );
   });
+}
+
+/** Nothing listens on a stopped member's ports, so a refused connection says nothing about a firewall. */
+function isRefusedByStoppedMember(
+  { target, outcome }: PreflightReport['probes'][number],
+  all: readonly PreflightReport[],
+): boolean {
+  if (target.door === 'agent' || outcome.kind !== 'failed' || !outcome.why.includes('ECONNREFUSED'))
+    return false;
+  const facts = all.find(({ nodeAddress }) => nodeAddress.name === target.node)?.facts;
+  return facts?.ports[target.door].kind === 'ownEtcd' && facts.service.state.kind !== 'active';
 }
 
 function failedProbeAdvice(

@@ -480,3 +480,19 @@ describe('preflight', () => {
     expect(all.filter(({ next }) => next === undefined)).toEqual([]);
   });
 });
+
+it.each([
+  ['inactive', 'ownEtcd', 'connect ECONNREFUSED', 'ok'],
+  ['inactive', 'ownEtcd', 'no response within 3000 ms', 'fail'],
+  ['inactive', 'listening', 'connect ECONNREFUSED', 'fail'],
+  ['active', 'ownEtcd', 'connect ECONNREFUSED', 'fail'],
+] as const)('if etcd is %s and its port is %s, a probe with "%s" is rated %s', (state, port, why, result) => {
+  const reports = good();
+  const { facts } = reports[1]!;
+  facts.service.state = { kind: state };
+  facts.ports.peer = { kind: port };
+  reports[0]!.probes.find(({ target }) => target.door === 'peer')!.outcome = { kind: 'failed', why };
+  expect(evaluatePreflight(reports, undefined).find(({ check }) => check === 'reach-peer')?.result).toBe(
+    result,
+  );
+});

@@ -37,14 +37,16 @@ export async function runPreflight(
   const snapshots = dir === undefined ? {} : { dir };
   return withProbeListeners(links, async () => {
     const facts = await Promise.all(
-      links.map((link) => {
+      links.map(async (link) => {
         const { nodeAddress } = link;
+        const level = await named(link, () => agentFeatureLevel(link));
         return named(link, () =>
           link.call('preflight.begin', {
             dataDir: nodeAddress.dataDir,
             client: { host: bindAddress(nodeAddress.address), port: nodeAddress.clientPort },
             peer: { host: bindAddress(nodeAddress.peerAddress), port: nodeAddress.peerPort },
             nonce,
+            ...(hasCapability(level, 'sparedMemberPorts') && { sparesMemberPorts: true }),
             ...(settings === undefined ? {} : { snapshots }),
           }),
         );

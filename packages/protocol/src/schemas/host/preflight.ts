@@ -10,8 +10,8 @@ const endpointSchema = z.strictObject({ host: z.string().min(1).max(255), port: 
 export type EndpointAddress = z.infer<typeof endpointSchema>;
 
 /**
- * The state of a port that etcd needs. `ownEtcd` means that the etcd managed by this agent is already using the port,
- * for example when a bootstrap is resumed.
+ * The state of a port that etcd needs. `ownEtcd` means that the etcd managed by this agent is using the port, or
+ * will when it starts.
  */
 const portStateSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('listening') }),
@@ -126,6 +126,11 @@ export const preflightBeginSchema = z.strictObject({
   client: endpointSchema,
   peer: endpointSchema,
   nonce: probeNonceSchema,
+  /**
+   * The agent does not bind the ports of its member, which may start at any time. Older coordinators omit this field,
+   * because they take a closed port for a firewall.
+   */
+  sparesMemberPorts: z.literal(true).optional(),
   /** Set if the topology enables scheduled snapshots. */
   snapshots: z.strictObject({ dir: pathSchema.optional() }).optional(),
 });
