@@ -8,11 +8,11 @@ const unfinishedName =
   /^(ca|admin|link|cfssl|etcd|nodes|tokens|converge-file|audit\.jsonl|commit\.json|snapshots\.json|(backup-key|backup-receipt|s3-owner|before-adoption)\.json|bootstrap.*\.json)$/;
 
 /**
- * Matches directory entries that `init` can ignore: the coordinator's lock files, its temporary files, and anything an
- * earlier `init` moved aside. Other dotfiles do not match.
+ * Matches directory entries that `init` can ignore: the coordinator's lock files, its temporary files, anything an
+ * earlier `init` moved aside, and the `lost+found` of a new file system. Other dotfiles do not match.
  */
 const auxiliaryName =
-  /^(lock\.\d+|\.lock\.[0-9a-f]+\.lock-tmp|\.(cluster\.yaml|[\w.-]+\.jsonl?)\.\d+\.[0-9a-f]+\.etcd-agent-tmp|unfinished-.*)$/;
+  /^(lock\.\d+|\.lock\.[0-9a-f]+\.lock-tmp|\.(cluster\.yaml|[\w.-]+\.jsonl?)\.\d+\.[0-9a-f]+\.etcd-agent-tmp|unfinished-.*|lost\+found)$/;
 
 /** Lists the files left by an interrupted `init`. Throws Failure if the directory contains anything else. */
 export async function leftoverStateFiles(path: string): Promise<readonly string[]> {
@@ -27,7 +27,10 @@ export async function leftoverStateFiles(path: string): Promise<readonly string[
       next: `${suggestedApplyCommand()}   # applies an edited topology; for another cluster, use --state DIR`,
     });
   }
-  const foreign = names.some((name) => !unfinishedName.test(name) && !auxiliaryName.test(name));
+  // Names such as `ca` are common. `init` creates a lock file before any of them, and the last one is never deleted.
+  const wasLocked = names.some((name) => /^lock\.\d+$/.test(name));
+  const unfinished = wasLocked ? names.filter((name) => unfinishedName.test(name)) : [];
+  const foreign = names.some((name) => !unfinished.includes(name) && !auxiliaryName.test(name));
   if (status.kind !== 'directory' || foreign) {
     throw new Failure({
       exit: 'refused',
@@ -35,5 +38,5 @@ export async function leftoverStateFiles(path: string): Promise<readonly string[
       next: 'specify a new or empty directory with --state DIR',
     });
   }
-  return names.filter((name) => unfinishedName.test(name));
+  return unfinished;
 }

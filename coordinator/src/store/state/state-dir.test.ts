@@ -50,12 +50,33 @@ describe('a state directory', () => {
     }
   });
 
-  it('is made private if it already exists and is empty', async () => {
+  it.each([
+    ['755', '755'],
+    ['770', '750'],
+    ['757', '755'],
+  ])('that exists with mode %s loses only the write access of other users', async (before, after) => {
     const dir = await scratch();
-    await chmod(dir, 0o755);
+    await chmod(dir, before);
     await StateDir.create(dir, 'test');
-    expect(await modeOf(dir)).toBe('700');
+    expect(await modeOf(dir)).toBe(after);
   });
+
+  it('can be the root of a new file system', async () => {
+    const dir = await scratch();
+    await mkdir(join(dir, 'lost+found'));
+    await StateDir.create(dir, 'test');
+    expect(await readdir(dir)).toEqual(['lock.1', 'lost+found']);
+  });
+
+  it.each(['ca', 'etcd'])(
+    "is refused and left unchanged if it contains another program's %s directory",
+    async (name) => {
+      const dir = await scratch();
+      await mkdir(join(dir, name));
+      expect((await failure(StateDir.create(dir, 'test'))).exitCode).toBe(6);
+      expect(await readdir(dir)).toEqual([name]);
+    },
+  );
 
   it('is refused and left unchanged if it contains other files', async () => {
     const dir = await scratch();
@@ -81,10 +102,11 @@ describe('a state directory', () => {
 
   it('is reused after an interrupted init, whose files are moved aside', async () => {
     const dir = await scratch();
+    await (await StateDir.create(dir, 'interrupted')).lock.release();
     await mkdir(join(dir, 'ca'));
     await writeFile(join(dir, 'ca', 'etcd-root-ca-key.pem'), 'half');
     await StateDir.create(dir, 'test');
-    const [aside, ...more] = (await readdir(dir)).filter((name) => name !== 'lock.1');
+    const [aside, ...more] = (await readdir(dir)).filter((name) => name !== 'lock.2');
     expect(more).toEqual([]);
     expect(aside).toMatch(/^unfinished-/);
     expect(await readFile(join(dir, aside!, 'ca', 'etcd-root-ca-key.pem'), 'utf8')).toBe('half');
@@ -116,6 +138,7 @@ describe('a state directory', () => {
 
   it('is claimed by exactly one of several concurrent inits after an interrupted one', async () => {
     const dir = await scratch();
+    await (await StateDir.create(dir, 'interrupted')).lock.release();
     await mkdir(join(dir, 'ca'));
     await writeFile(join(dir, 'ca', 'etcd-root-ca-key.pem'), 'half');
     const outcomes = await Promise.allSettled(

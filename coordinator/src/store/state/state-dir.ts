@@ -1,6 +1,6 @@
 /**
- * File access for the coordinator's state directory. The directory has mode 0700, files have mode 0600, and every write
- * is atomic and durable. Other modules interpret the contents.
+ * File access for the coordinator's state directory. New directories have mode 0700, files have mode 0600, and every
+ * write is atomic and durable. Other modules interpret the contents.
  */
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -70,6 +70,20 @@ export interface StateLock extends FileLock {
   whilePrompting<T>(prompt: () => Promise<T>): Promise<T>;
 }
 
+const writableByOthers = 0o022;
+
+/**
+ * Creates a private directory. An existing one loses only the write access of other users, who could otherwise replace
+ * the CAs, or a file that names a program to run.
+ */
+export async function makeProtectedDirectory(path: string): Promise<void> {
+  const { files } = localDisk;
+  await files.makeDirectory(path, { mode: 0o700 });
+  const status = await files.stat(path);
+  if (status.kind === 'directory' && (status.mode & writableByOthers) !== 0)
+    await files.setAccess(path, { mode: status.mode & ~writableByOthers });
+}
+
 const lockedPaths = new Set<string>();
 
 /** Whether this process has locked the directory. Commands lock it before they change anything but its logs. */
@@ -131,7 +145,7 @@ export class StateDir {
    */
   static async create(path: string, purpose: string): Promise<{ state: StateDir; lock: StateLock }> {
     await leftoverStateFiles(path);
-    await localDisk.files.makeDirectory(path, { mode: 0o700 });
+    await makeProtectedDirectory(path);
     const state = new StateDir(path);
     const lock = await state.lock(purpose);
     try {

@@ -1,6 +1,7 @@
 /** Tests that pruning removes either exactly the snapshots that the operator confirmed or none at all. */
 import { randomUUID } from 'node:crypto';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { sha256OfFile } from '@etcd-agent/platform';
 import type { StoredSnapshot } from '@etcd-agent/protocol';
 import { beforeEach, expect, it, vi } from 'vitest';
 import { silentContext } from '../../../base/context.js';
@@ -33,9 +34,9 @@ async function prune(duringPrompt: (newer: string) => void, underWay?: object) {
     ...{ dbSizeBytes: 1, etcdMinor: '3.5', tookMs: 1 },
   };
   for (const [day, file] of [older, newer].entries()) {
-    writeFileSync(file, 'x');
+    writeFileSync(file, `${day}`);
     const at = `2026-01-0${day + 1}T00:00:00.000Z`;
-    const note = { file, node: 'n0', at, revision: '7', keys: 1, bytes: 1, sha256: `${day}`.repeat(64) };
+    const note = { file, node: 'n0', at, revision: '7', keys: 1, bytes: 1, sha256: await sha256OfFile(file) };
     await tryUpdateSnapshotIndex(cluster.state, 'test', (notes) => [
       ...notes,
       { ...note, verified: { at, on: 'n0', content } },
@@ -53,6 +54,11 @@ async function prune(duringPrompt: (newer: string) => void, underWay?: object) {
 it('the older snapshot is deleted after confirmation', async () => {
   const { older, newer } = await prune(() => {});
   expect([older, newer].map((file) => existsSync(file))).toEqual([false, true]);
+});
+
+it('a file of the same size that has replaced the older snapshot is kept', async () => {
+  const { older } = await prune((newer) => writeFileSync(newer.replace('newer', 'older'), 'x'));
+  expect(existsSync(older)).toBe(true);
 });
 
 it('nothing is deleted if the newer snapshot disappears during the prompt', async () => {

@@ -3,8 +3,10 @@
  * alone, because each agent prunes its own.
  */
 import { unlink } from 'node:fs/promises';
+import { sha256OfFile } from '@etcd-agent/platform';
 import { type StoredSnapshot, snapshotsToPrune } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
+import { showNotice } from '../../../base/notices.js';
 import type { AgentResponses } from '../../../cluster/agents/query-agents.js';
 import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';
@@ -114,7 +116,12 @@ async function remove(snapshot: PrunedSnapshot, { state, responded }: Observed):
       });
     return;
   }
-  await unlink(snapshot.file);
+  // Another program may have saved a snapshot under this name, and snapshots often have the same size.
+  if ((await sha256OfFile(snapshot.file)) === snapshot.sha256) await unlink(snapshot.file);
+  else
+    showNotice(
+      `kept ${snapshot.file} and removed only its record, because it has changed since it was saved`,
+    );
   await updateSnapshotIndex(state, 'coordinator snapshot prune', (notes) =>
     notes.filter(({ file }) => file !== snapshot.file),
   );

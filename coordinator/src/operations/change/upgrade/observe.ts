@@ -1,5 +1,5 @@
 /** Collects the upgrade planner's input from every member and its agent. */
-import { mkdtemp, rm, stat } from 'node:fs/promises';
+import { mkdtemp, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
@@ -9,6 +9,7 @@ import {
   minorOf,
   parseEtcdVersion,
 } from '@etcd-agent/etcd';
+import { linuxFiles } from '@etcd-agent/platform';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
@@ -215,7 +216,9 @@ async function fromSnapshot(node: string, endpoint: string, credentials: AdminCr
     });
     return await readSnapshotBackend(file);
   } finally {
-    await rm(directory, { recursive: true, force: true });
+    // `removeTree` needs Linux, and this also runs on macOS.
+    for (const name of await linuxFiles.list(directory)) await linuxFiles.remove(join(directory, name));
+    await linuxFiles.removeIfEmpty(directory);
   }
 }
 
