@@ -29,13 +29,13 @@ import {
   readResourcePressure,
   resolveName,
   type ServiceManager,
-  setSymlinkGuard,
   systemClock,
   systemdServices,
 } from '@etcd-agent/platform';
 import { checkRunningDatabase } from './backup/damage/check-running-database.js';
 import type { AgentHost, SystemInfo } from './host/agent-host.js';
 import { type AgentConfig, agentPaths } from './host/config.js';
+import { guardSymlinks } from './host/guard-symlinks.js';
 import { HealStore } from './host/state/heal-store.js';
 import { ensureReservedSpace, withReservedSpace } from './host/state/reserved-space.js';
 import { AgentStore } from './host/state/store.js';
@@ -58,7 +58,10 @@ export interface LinuxHost extends AgentHost {
 /** Locks the state directory and creates the Linux host adapters. Throws LockedError if another agent holds the lock. */
 export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
   const paths = agentPaths(config);
-  guardSymlinks(config);
+  guardSymlinks({
+    etcdUser: config.etcdUser,
+    trustedDirectories: [config.stateDir, config.runDir, paths.timelineDir],
+  });
   const store = new AgentStore(linuxFiles, paths);
   await store.prepare();
   const { value: lock, spent } = await withReservedSpace(linuxFiles, paths.reserve, () =>
@@ -99,19 +102,6 @@ export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
     managed,
     keepsForeignCopy: (path) => managed.lastWritten(path) !== undefined,
   };
-}
-
-/** The guard is needed only if the agent has privileges that etcd lacks. */
-function guardSymlinks(config: AgentConfig): void {
-  const { etcdUser, stateDir, runDir } = config;
-  if (process.platform !== 'linux' || process.getuid?.() !== 0 || etcdUser === '') return;
-  setSymlinkGuard({
-    trustedDirectories: [stateDir, runDir, agentPaths(config).timelineDir],
-    async etcdUid() {
-      const account = await linuxAccounts.lookupAccount(etcdUser);
-      return account.kind === 'missing' ? undefined : account.uid;
-    },
-  });
 }
 
 /** Returns the host adapters that do not depend on the agent's configuration or state. */

@@ -15,6 +15,13 @@ const directory = '/srv/etcd backup-1';
 const manual = readFileSync(join(checkoutDir, 'docs/guides/backup.md'), 'utf8');
 const enable = /^ {4}(systemctl enable --now "etcd-coordinator-fetch@.*)$/m.exec(manual)![1]!;
 const often = '[Timer]\nOnCalendar=\nOnCalendar=*:*:0/10\nRandomizedDelaySec=0\nAccuracySec=1s\n';
+const signer = `touch /root/ca-serial /etc/ssl/ca-serial /usr/local/ca-serial /srv/ca-serial
+cat /tmp/ca-key
+runuser -u etcd cat /tmp/ca-key
+test ! -w /usr/bin
+grep -x 'NoNewPrivs:.1' /proc/self/status
+grep -x 'CapBnd:.00000000210040eb' /proc/self/status
+`;
 
 await hostSuite(() => {}, fetchByTimer, {
   names: ['etcd0'],
@@ -75,6 +82,16 @@ snapshots: { every: 1h, minFreeBytes: 0 }
     await host.boot();
     await logged('JOB_TYPE=start', 'JOB_RESULT=done');
     expect(await fetched()).toMatch(/\.fetched-\w+\.snapshot\.db$/);
+  });
+
+  test('the renewal sandbox protects the system, but allows what external signers do', async () => {
+    host.write('/root/signer', signer);
+    const dropIn = '/etc/systemd/system/etcd-coordinator-certs.service.d/signer.conf';
+    host.write(dropIn, '[Service]\nExecStartPre=/bin/sh -ex /root/signer\n');
+    await host.sh(`install -o etcd -m 600 /dev/null /tmp/ca-key
+      systemctl daemon-reload
+      systemctl start etcd-coordinator-certs || { journalctl -u etcd-coordinator-certs >&2; exit 1; }
+      rm ${dropIn} /root/ca-serial`);
   });
 
   test('the renewal timer renews short-lived certificates, and health checks keep passing', async () => {

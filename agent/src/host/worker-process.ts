@@ -5,9 +5,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { json } from 'node:stream/consumers';
 import { setFlagsFromString } from 'node:v8';
-import { minimalEnvironment, type ProgramResult, runProgram } from '@etcd-agent/platform';
+import { type FileOwner, type ProgramResult, runProgram } from '@etcd-agent/platform';
 import { rpcLimits } from '@etcd-agent/protocol';
 import type * as z from 'zod';
+import { inheritSymlinkGuard, workerEnvironment } from './guard-symlinks.js';
 
 /** The arguments that turn the program into a worker. */
 export const workerArguments = {
@@ -41,6 +42,7 @@ export async function runInWorker<Result>(
     process.execPath,
     [process.argv[1]!, workerArguments[worker], String(process.pid)],
     {
+      env: workerEnvironment(),
       input: JSON.stringify(job),
       maxBytes: rpcLimits.frameBytesMax,
       timeoutMs,
@@ -65,8 +67,18 @@ export async function serveJob<Job>(execute: (job: Job) => Promise<object>): Pro
   const parent = Number(process.argv[3] ?? process.ppid);
   // The agent enforces the timeout, so the worker and the programs in its process group must not outlive it.
   setInterval(() => process.ppid === parent || process.kill(-process.pid, 'SIGKILL'), parentPollMs).unref();
-  const result = await execute((await json(process.stdin)) as Job);
+  inheritSymlinkGuard();
+  const job = (await json(process.stdin)) as Job & { readonly runAs?: FileOwner };
+  if (job.runAs !== undefined) dropPrivileges(job.runAs);
+  const result = await execute(job);
   process.stdout.write(JSON.stringify(result), () => process.exit(0));
+}
+
+/** The worker changes its user itself, because that user may be unable to read Node.js or the agent's program. */
+function dropPrivileges({ uid, gid }: FileOwner): void {
+  process.setgroups!([]);
+  process.setgid!(gid);
+  process.setuid!(uid);
 }
 
 /** The agent's launcher disables the optimizing compiler, without which decoding takes several times as long. */
@@ -83,7 +95,7 @@ export class ResidentWorker<Request extends object, Result> {
 
   constructor(name: keyof typeof workerArguments) {
     this.child = spawn(process.execPath, [process.argv[1]!, workerArguments[name]], {
-      env: minimalEnvironment,
+      env: workerEnvironment(),
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
     })
       .on('message', (reply) => this.settle(reply as Reply<Result>))
@@ -112,6 +124,7 @@ export class ResidentWorker<Request extends object, Result> {
 
 /** The side of a `ResidentWorker`. It exits with the agent. */
 export function serveRequests<Request>(execute: (request: Request) => Promise<object>): void {
+  inheritSymlinkGuard();
   process.on('disconnect', () => process.exit(0));
   process.on('message', (request) => {
     execute(request as Request).then(

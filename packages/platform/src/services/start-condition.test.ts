@@ -119,7 +119,8 @@ test('etcd does not start if a read error prevents comparing its WAL with the ve
 
 type World = ReturnType<typeof world>;
 
-const reportDamage = ['/bin/sh', '-c', `grep -q '100% da ta/member/snap/db"}' && echo '{"kind":"damaged"}'`];
+const isExpectedJob = `pwd | grep -q '100% da ta/member/snap$' && grep -q '^{"path":"db","runAs":{"uid":65534,'`;
+const reportDamage = ['/bin/sh', '-c', `${isExpectedJob} && echo '{"kind":"damaged"}'`];
 
 test.each<[string, 'met' | 'unmet', readonly string[], string, ((world: World) => void)?]>([
   ['the database is damaged', 'unmet', reportDamage, 'active'],
@@ -144,7 +145,8 @@ test.each<[string, 'met' | 'unmet', readonly string[], string, ((world: World) =
   'if %s after a crash, the start condition is %s',
   async (_, expected, databaseCheckCommand, agent, change) => {
     const fixture = world();
-    const unit = { ...fixture.unit, databaseCheckCommand };
+    const unit = { ...fixture.unit, user: 'nobody', databaseCheckCommand };
+    mkdirSync(join(unit.dataDir, 'member/snap'), { recursive: true });
     await fixture.markDiskVerified();
     runHooks(unit, 'ExecStopPost', { EXIT_CODE: 'killed', SERVICE_RESULT: 'signal' });
     change?.(fixture);

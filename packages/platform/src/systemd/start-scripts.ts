@@ -99,10 +99,16 @@ configuration() {
     stat -Lc %d:%i "$binary" && cat ${trusted} | sha256sum && cat "$etcd_conf"
 }
 
-# Prints the verdict on the database, or nothing if the agent's program is broken.
-check_database() {
-    printf '{"path":"%s"}' "$data_dir/member/snap/db" | timeout -s KILL ${databaseCheckKillSeconds} env -i ${checker}
-}
+# Prints the verdict on the database, or nothing if the agent's program is broken. etcd controls that file, so the
+# program reads it as etcd's user. The path is relative, because that user may be locked out of a parent directory.
+check_database() (
+    cd "$data_dir/member/snap" || exit
+    user=\${etcd_user:-root}
+    confine='unshare --net setpriv --no-new-privs'
+    $confine true 2>/dev/null || confine=
+    printf '{"path":"db","runAs":{"uid":%s,"gid":%s}}' "$(id -u "$user")" "$(id -g "$user")" |
+        timeout -s KILL ${databaseCheckKillSeconds} $confine env -i ${checker}
+)
 `;
 }
 
