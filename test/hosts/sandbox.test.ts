@@ -81,6 +81,10 @@ function defineTests(lab: Lab): void {
       snapshots: { every: '10s', keep: 100, minFreeBytes: 0, continuous: true, dir: snapshots },
     });
     await startAgents(lab);
+    await host.sh('install -o etcd -m 755 /bin/true /usr/bin/etcd');
+    await lab.coordinator(['check']);
+    expectRuns('/usr/bin/etcd" "--version"', normal);
+    await host.must('rm', '/usr/bin/etcd');
     await lab.expect(0, 'etcd', 'install');
     await lab.expect(0, 'bootstrap', '--yes');
     for (const command of [
@@ -163,6 +167,27 @@ function defineTests(lab: Lab): void {
     expectRuns('etcd" "--name=trial"', normal);
     await lab.expect(0, 'restore', '--until', 'end', '--yes', '--confirm', 'etcd-cluster');
     expectRuns('"--name=etcd0"', normal);
+  });
+
+  test("etcd.service checks the database as etcd's user", async () => {
+    const script = '/etc/systemd/system/etcd.service.d/etcd-agent.sh';
+    const dataDir = /^data_dir='(.*)'$/m.exec(readFileSync(host.path(script), 'utf8'))![1];
+    const database = `${dataDir}/member/snap/db`;
+    // This hook runs after the check, and gives the file back to etcd.
+    const dropIn = '/etc/systemd/system/etcd.service.d/zzz-test.conf';
+    host.write(dropIn, `[Service]\nExecStartPre=+/bin/chown etcd ${database}\n`);
+    await host.must('systemctl', 'daemon-reload');
+    const verdictIfOwnedBy = (user: string) =>
+      host.sh(`chown ${user} ${database}; systemctl restart etcd; cat /run/etcd-agent/database-verdict`);
+    // A running agent would consume the verdict.
+    const agent = await mainPid(host, 'etcd-agent');
+    await host.sh(`kill -STOP ${agent}`);
+    try {
+      expect(await verdictIfOwnedBy('root')).toMatch(/"unknown".*(EACCES|permission denied)/);
+      expect(await verdictIfOwnedBy('etcd')).toContain('"sound"');
+    } finally {
+      await host.sh(`kill -CONT ${agent}; rm ${dropIn}; systemctl daemon-reload`);
+    }
   });
 
   test('the killed test restores leave no files behind, and only root can read the snapshots', async () => {

@@ -1,8 +1,17 @@
 /** `snapshot verify FILE` on a machine that manages no cluster. */
 
 import { createHash } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import {
+  chmodSync,
+  chownSync,
+  copyFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeAll, expect, test } from 'vitest';
 import {
@@ -133,3 +142,23 @@ test('a mistyped COORDINATOR_STATE is a usage error', async () => {
     'no coordinator state',
   );
 });
+
+test.runIf(process.getuid?.() === 0)(
+  "root runs another user's etcd and tools unprivileged, and leaves the snapshot's mode and owner",
+  async () => {
+    const bin = join(dir, 'bin');
+    mkdirSync(bin, 0o700);
+    for (const name of readdirSync(dirname(binaries.etcd)).filter((each) => /^etcd(ctl|utl)?$/.test(each))) {
+      copyFileSync(join(dirname(binaries.etcd), name), join(bin, name));
+      chownSync(join(bin, name), 4321, 4321);
+    }
+    const before = statSync(join(dir, 'backup.db'));
+    const asRoot = () =>
+      verify(['backup.db', '--etcd', bin], { NODE_OPTIONS: '', COORDINATOR_STATE: join(home, 'state') });
+    expectExit(await asRoot(), 0);
+    expect(statSync(join(dir, 'backup.db')).ctimeMs).toBe(before.ctimeMs);
+    // Root could still execute this file.
+    chmodSync(join(bin, 'etcd'), 0o700);
+    expectExit(await asRoot(), 2, 'Permission denied');
+  },
+);

@@ -1,6 +1,8 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { chownSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { setSymlinkGuard } from '@etcd-agent/platform';
 import { afterEach, expect, test, vi } from 'vitest';
 import * as binaries from '../member/binary/etcd-binary.js';
+import { createEtcdSymlink } from '../member/testing/etcd-symlink.js';
 import { prepareBinary } from './binary.js';
 import { bareHost } from './testing/layouts.js';
 
@@ -39,3 +41,21 @@ test.each([
   await expect(prepare()).rejects.toMatchObject({ kind: 'refused' });
   expect(existsSync(current)).toBe(false);
 });
+
+test.runIf(process.getuid?.() === 0)("the copy of the etcd user's binary belongs to root", async () => {
+  const { prepare, program, current } = await hostWithBinary({});
+  chownSync(program, 77, 77);
+  await prepare();
+  expect(statSync(`${current}/etcd`)).toMatchObject({ uid: 0, gid: 0, mode: 0o100755 });
+});
+
+test.runIf(process.platform === 'linux')(
+  "root's file is not copied through a symlink of the etcd user",
+  async () => {
+    const { prepare, program, current } = await hostWithBinary({});
+    const uid = createEtcdSymlink('/bin/sh', `${program}utl`);
+    setSymlinkGuard({ etcdUid: async () => uid, trustedDirectories: [] });
+    await expect(prepare()).rejects.toThrow('owns this symlink');
+    expect(existsSync(current)).toBe(false);
+  },
+);

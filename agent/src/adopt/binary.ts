@@ -1,7 +1,15 @@
 /** Selects an etcd binary of the running version for the agent, without touching the binary of the previous launcher. */
-import { chmod, copyFile, realpath } from 'node:fs/promises';
+
+import { createReadStream, createWriteStream } from 'node:fs';
+import { chmod, realpath } from 'node:fs/promises';
 import { dirname, isAbsolute, join } from 'node:path';
-import { chownAndSyncTree, minimalEnvironment, sha256OfFile } from '@etcd-agent/platform';
+import { pipeline } from 'node:stream/promises';
+import {
+  chownAndSyncTree,
+  minimalEnvironment,
+  sha256OfFile,
+  withSymlinkSafeTarget,
+} from '@etcd-agent/platform';
 import { Fault, type RunningEtcd } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import {
@@ -48,7 +56,7 @@ export async function prepareBinary(host: AgentHost, etcd: Previous, version: st
     throw new Fault(
       'refused',
       `this host has no etcd ${version} binary that the agent can run`,
-      `set etcd.install in the topology to an etcd ${version} release`,
+      `set etcd.install in the topology to an etcd ${version} release, or let the etcd user execute the running binary`,
     );
   if (path === (await etcdBinaryPath(host))) return;
   const real = await realpath(path);
@@ -62,13 +70,20 @@ export async function prepareBinary(host: AgentHost, etcd: Previous, version: st
     await files.removeTree(copy);
     await files.makeDirectory(copy, { mode: 0o755 });
     for (const name of ['etcd', 'etcdctl', 'etcdutl']) {
-      const source = name === 'etcd' ? real : join(dirname(real), name);
+      const source = name === 'etcd' ? path : join(dirname(real), name);
       if (!(await files.exists(source))) continue;
-      await copyFile(source, join(copy, name));
-      await chmod(join(copy, name), 0o755);
+      await copyBinary(source, join(copy, name));
     }
     await chownAndSyncTree(copy);
     await installUnpackedEtcd({ host, files, log, etcds, sha256, whenFree: undefined }, copy);
   }
   await selectEtcdBinary(host, sha256);
+}
+
+/** `copyFile` can keep the source's owner, who could then change the copy. */
+async function copyBinary(source: string, copy: string): Promise<void> {
+  await withSymlinkSafeTarget(source, (target) =>
+    pipeline(createReadStream(target), createWriteStream(copy, { flags: 'wx', mode: 0o700 })),
+  );
+  await chmod(copy, 0o755);
 }

@@ -1,10 +1,6 @@
 /** The parts of the agent that the coordinator runs on its own machine, without a cluster. */
 
-export {
-  etcdEnvironment,
-  selinuxBinariesDirectory,
-  sharedBinariesDirectory,
-} from '../member/binary/etcd-binary.js';
+export { etcdEnvironment } from '../member/binary/etcd-binary.js';
 export { type RestoreTool, restoreEnvironment, searchRestoreTool } from '../member/binary/restore-tool.js';
 export { isLocked } from '../member/data/check-database-file.js';
 export { TargetMissedError } from './history/replay/feed.js';

@@ -158,7 +158,15 @@ export type { LoadedUnitConfig } from './systemd/unit-config.js';
 export { reloadSystemd, type UnitSources, unitRelations, unitSources } from './systemd/unit-config.js';
 export { renderBaseUnit, renderDropIn, renderUnitScript, unitFileHeader } from './systemd/unit-file.js';
 export { readUnitLog, recentUnitLines } from './systemd/unit-journal.js';
-export { runTemporaryProgram, runWithStallTimeout } from './temporary/run-temporary.js';
+export { isInputCopied } from './temporary/grant-path-access.js';
+export {
+  firstChangeableEntry,
+  mayRunAsRoot,
+  nobodyUser,
+  selinuxBinariesDirectory,
+  sharedBinariesDirectory,
+} from './temporary/root-trust.js';
+export { runTemporaryProgram, runVersionQuery, runWithStallTimeout } from './temporary/run-temporary.js';
 export type {
   LaunchedProgram,
   LauncherConfig,

@@ -3,15 +3,16 @@
  * coordinator, and then the distribution's package.
  */
 import { existsSync } from 'node:fs';
-import { realpath, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { architectureVariables, parseEtcdVersion } from '@etcd-agent/etcd';
 import {
   describeProgramResult,
   minimalEnvironment,
   type ProgramResult,
-  runProgram,
-  runTemporaryProgram,
+  runVersionQuery,
+  selinuxBinariesDirectory,
+  sharedBinariesDirectory,
 } from '@etcd-agent/platform';
 import type { EtcdBinaryState } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
@@ -19,10 +20,6 @@ import { createLauncher, type LauncherHost } from '../../host/launcher.js';
 
 /** Both Debian and Red Hat packages install etcd here. */
 export const packagedEtcdPath = '/usr/bin/etcd';
-/** Installation directory for etcd binaries uploaded by the coordinator. It is readable by the etcd user. */
-export const sharedBinariesDirectory = '/usr/local/lib/etcd-agent/etcd';
-/** Replaces `sharedBinariesDirectory` on SELinux hosts, because systemd needs the `bin_t` label of /usr/libexec. */
-export const selinuxBinariesDirectory = '/usr/libexec/etcd-agent/etcd';
 /** Timeout for a version query, long enough for a slow disk with a cold page cache. */
 const versionMsMax = 10_000;
 
@@ -90,15 +87,10 @@ async function identityOf(path: string): Promise<string | undefined> {
   return found && [path, found.dev, found.ino, found.size, found.ctimeMs].join(' ');
 }
 
-/**
- * Runs the binary at `path` to get its version. An uploaded binary runs unprivileged. Any other runs directly, because
- * before an adoption only root may be able to execute it.
- */
+/** Runs the binary at `path` to get its version. */
 export async function inspectEtcdBinary(host: LauncherHost, path: string): Promise<EtcdBinaryState> {
   const file = await identityOf(path);
-  const result = (await isInstalledByAdministrator(path))
-    ? await runProgram(path, ['--version'], { timeoutMs: versionMsMax, env: etcdEnvironment })
-    : await queryVersion(host, path, '--version', etcdEnvironment);
+  const result = await queryVersion(host, path, '--version', etcdEnvironment);
   if (result.kind === 'notStarted' && result.code === 'ENOENT') return { kind: 'missing', path };
   if (result.kind !== 'exited' || result.code !== 0)
     return { kind: 'broken', path, why: describeProgramResult(path, result) };
@@ -109,10 +101,10 @@ export async function inspectEtcdBinary(host: LauncherHost, path: string): Promi
     : { kind: 'found', path, version: version.text };
 }
 
-/** The last successful version query of each binary. It is kept because every query starts a unit. */
+/** The last successful version query of each binary. It is kept because a query may start a unit. */
 const queries = new Map<string, { readonly file: string; readonly result: ProgramResult }>();
 
-/** Runs etcd or one of its tools as etcd's user, to print its version. */
+/** Runs etcd or one of its tools to print its version. */
 export async function queryVersion(
   host: LauncherHost,
   binary: string,
@@ -124,23 +116,14 @@ export async function queryVersion(
     return { kind: 'notStarted', code: 'ENOENT', message: 'file not found', stdout: '', stderr: '' };
   const cached = queries.get(binary);
   if (cached?.file === file) return cached.result;
-  const result = await runTemporaryProgram(await createLauncher(host), {
+  const result = await runVersionQuery(await createLauncher(host), {
     binary,
-    args: () => [argument],
+    argument,
     environment,
     timeoutMs: versionMsMax,
   });
   if (result.kind === 'exited' && result.code === 0) queries.set(binary, { file, result });
   return result;
-}
-
-/** `privateEtcdDir` needs no check, because it is used only if etcd runs as the agent's user. */
-async function isInstalledByAdministrator(path: string): Promise<boolean> {
-  const resolve = (each: string): Promise<string> => realpath(each).catch(() => each);
-  const realPath = await resolve(path);
-  for (const directory of [sharedBinariesDirectory, selinuxBinariesDirectory])
-    if (path.startsWith(`${directory}/`) || realPath.startsWith(`${await resolve(directory)}/`)) return false;
-  return true;
 }
 
 /**

@@ -4,8 +4,8 @@
  */
 import { dirname, join } from 'node:path';
 import type { Files } from '@etcd-agent/platform';
+import { sharedBinariesDirectory } from '@etcd-agent/platform';
 import { beginUpload, type UploadMetadata } from '../../host/file-upload.js';
-import { sharedBinariesDirectory } from '../binary/etcd-binary.js';
 
 /**
  * Disk space required to unpack an etcd archive, as a multiple of the archive's size. This is an upper bound, because

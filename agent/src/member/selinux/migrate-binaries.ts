@@ -5,9 +5,14 @@
  */
 import { copyFile, readlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { chownAndSyncTree, type Files, replaceSymlink } from '@etcd-agent/platform';
+import {
+  chownAndSyncTree,
+  type Files,
+  replaceSymlink,
+  selinuxBinariesDirectory,
+  sharedBinariesDirectory,
+} from '@etcd-agent/platform';
 import type { AgentHost } from '../../host/agent-host.js';
-import { selinuxBinariesDirectory, sharedBinariesDirectory } from '../binary/etcd-binary.js';
 import { listInstalledEtcd } from '../install/install-file.js';
 import { selinuxMode } from './labels.js';
 

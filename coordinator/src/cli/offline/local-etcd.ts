@@ -12,10 +12,17 @@ import {
   parseEtcdVersion,
   skipsMinor,
 } from '@etcd-agent/etcd';
-import { describeProgramResult, linuxFiles, runProgram } from '@etcd-agent/platform';
+import {
+  describeProgramResult,
+  linuxFiles,
+  runVersionQuery,
+  selinuxBinariesDirectory,
+  sharedBinariesDirectory,
+} from '@etcd-agent/platform';
 import { rerunCommandWithOption } from '../../base/advice/suggested-commands.js';
 import { findOnPath, findUnpackedBinary, isExecutable } from '../../base/advice/user-shell.js';
 import { Failure } from '../../base/failure.js';
+import { localLauncher } from '../../operations/install-etcd/local-launcher.js';
 import { findEtcdBinary } from '../playground/etcd-binary.js';
 
 const versionMsMax = 30_000;
@@ -35,7 +42,7 @@ export async function findLocalEtcd(
     return !isOlderMinor(version, data) && !skipsMinor(data, version);
   };
   const where: string[] = [];
-  for (const path of await candidates(flag)) {
+  for (const path of candidates(flag)) {
     const found = await inspectEtcd(path, fits);
     if (typeof found !== 'string') return found;
     where.push(found);
@@ -50,10 +57,9 @@ export async function findLocalEtcd(
   });
 }
 
-async function candidates(flag: string | undefined): Promise<Iterable<string>> {
+function candidates(flag: string | undefined): Iterable<string> {
   if (flag && isExecutable(join(flag, 'etcd'))) return [realpathSync(join(flag, 'etcd'))];
   if (flag || process.env.ETCD_BIN) return [realpathSync(findEtcdBinary(flag))];
-  const { sharedBinariesDirectory, selinuxBinariesDirectory } = await loadOfflineCore();
   const installed = [sharedBinariesDirectory, selinuxBinariesDirectory].map((each) =>
     join(each, 'current', 'etcd'),
   );
@@ -67,13 +73,24 @@ async function inspectEtcd(
   fits: (version: EtcdVersion) => boolean,
 ): Promise<RestoreTool | string> {
   const { etcdEnvironment, restoreEnvironment, searchRestoreTool } = await loadOfflineCore();
-  const result = await runProgram(path, ['--version'], { timeoutMs: versionMsMax, env: etcdEnvironment });
+  const launcher = await localLauncher();
+  const result = await runVersionQuery(launcher, {
+    binary: path,
+    argument: '--version',
+    environment: etcdEnvironment,
+    timeoutMs: versionMsMax,
+  });
   if (result.kind !== 'exited' || result.code !== 0) return describeProgramResult(path, result);
   const version = parseEtcdVersion(result.stdout);
   if (version === undefined) return `${path} is not etcd`;
   if (!isAtLeast(version, '3.3.0') || !fits(version)) return `${path} is etcd ${version.text}`;
-  const { tool } = await searchRestoreTool({ path, version }, linuxFiles, (each) =>
-    runProgram(each, ['version'], { timeoutMs: versionMsMax, env: restoreEnvironment }),
+  const { tool } = await searchRestoreTool({ path, version }, linuxFiles, (binary) =>
+    runVersionQuery(launcher, {
+      binary,
+      argument: 'version',
+      environment: restoreEnvironment,
+      timeoutMs: versionMsMax,
+    }),
   );
   return tool ?? `${path} has no ${featuresOf(version).restorePrograms[0]} ${minorOf(version)} next to it`;
 }

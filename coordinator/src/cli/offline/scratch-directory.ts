@@ -4,12 +4,10 @@ import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { resolve } from 'node:path';
-import { FileError, type LauncherConfig, linuxFiles, minimalEnvironment } from '@etcd-agent/platform';
+import { FileError, linuxFiles, minimalEnvironment } from '@etcd-agent/platform';
 
 export interface Scratch {
   readonly directory: string;
-  /** Runs programs as the caller, and kills them if the caller exits. */
-  readonly launcher: LauncherConfig;
 }
 
 /**
@@ -36,10 +34,7 @@ export async function withScratchDirectory<T>(
         ? new FileError('write to', parent, error.code, error.code, error)
         : error;
     });
-    return await use({
-      directory,
-      launcher: { serviceManager: 'process', runDir: directory, priority: 'normal' },
-    });
+    return await use({ directory });
   } finally {
     await linuxFiles.removeTree(directory).finally(() => cleaner.kill('SIGKILL'));
   }

@@ -16,6 +16,7 @@ import {
   type SnapshotFile,
 } from '../../operations/backup/snapshots/snapshot-file.js';
 import { statIfExists } from '../../operations/backup/snapshots/stat-if-exists.js';
+import { scratchLauncher } from '../../operations/install-etcd/local-launcher.js';
 import { findLocalEtcd } from './local-etcd.js';
 import { refusePackedFile } from './packed-file.js';
 import { withScratchDirectory } from './scratch-directory.js';
@@ -68,11 +69,12 @@ async function checkFile(path: string): Promise<CheckedFile> {
 async function testRestore({ path, seal }: SnapshotFile, restoreTool: RestoreTool): Promise<SnapshotContent> {
   const { runTestRestore } = await loadOfflineCore();
   const host = { files: linuxFiles, clock: systemClock, chance: { uuid: randomUUID, fraction: Math.random } };
+  const binaries = [restoreTool.etcd.path, restoreTool.path];
   try {
     const { etcdVersion: _etcdVersion, ...content } = await withScratchDirectory(
       tmpdir(),
-      ({ directory, launcher }) =>
-        runTestRestore(host, launcher, restoreTool, {
+      async ({ directory }) =>
+        runTestRestore(host, await scratchLauncher(directory, binaries), restoreTool, {
           file: path,
           checksum: seal,
           directory: join(directory, 'restore'),

@@ -26,6 +26,7 @@ import type { AdminCredentials } from '../../cluster/members/probe-members.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { playgroundCommand } from './advice.js';
 import type { PlaygroundPaths } from './layout.js';
+import { markForDeletion } from './layout.js';
 
 export const playgroundFaults = ['kill', 'hang', 'wipe', 'corrupt', 'remove'] as const;
 export type PlaygroundFault = (typeof playgroundFaults)[number];
@@ -98,14 +99,15 @@ export async function breakNode(
     case 'hang':
       await signalProcess(etcd, 'SIGSTOP');
       return;
-    case 'wipe':
+    case 'wipe': {
       // Suspend etcd before deleting its data. If etcd were killed instead, the agent could restart it before the data
       // was gone.
       await signalProcess(etcd, 'SIGSTOP');
-      await linuxFiles.move(nodeAddress.dataDir, goneDir(nodeAddress));
+      const wiped = await markForDeletion(nodeAddress.dataDir);
       await signalProcess(etcd, 'SIGKILL');
-      await linuxFiles.removeTree(goneDir(nodeAddress));
+      await linuxFiles.removeTree(wiped);
       return;
+    }
     case 'corrupt':
       await signalProcess(etcd, 'SIGSTOP');
       try {
@@ -117,10 +119,6 @@ export async function breakNode(
     case 'remove':
       await removeThroughAnother(victim, credentials);
   }
-}
-
-function goneDir({ dataDir }: NodeAddress): string {
-  return `${dataDir}.deleted-${process.pid}`;
 }
 
 /**

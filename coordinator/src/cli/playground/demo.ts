@@ -3,7 +3,7 @@
  * then kills one member, deletes that member's data and shows the repair. Finally, it verifies that no acknowledged
  * write was lost, undoes an accidental delete and cleans up.
  */
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { nextStep } from '../../base/advice/next-step.js';
@@ -25,7 +25,7 @@ import {
   startBackgroundWriter,
 } from './background-writer.js';
 import { breakNode, faultDescriptions } from './break-node.js';
-import { findEtcdBinary } from './etcd-binary.js';
+import { findEtcdBinary, refuseUntrustedEtcd } from './etcd-binary.js';
 import { findFaultTarget } from './fault-target.js';
 import {
   followHealing,
@@ -34,7 +34,7 @@ import {
   timelineEntryText,
 } from './follow-healing.js';
 import { abortableProgress, trapInterruptSignals, waitUntilSettled } from './interruption.js';
-import { playgroundPaths } from './layout.js';
+import { playgroundPaths, removePlayground } from './layout.js';
 import { startPlayground, stopPlayground } from './playground.js';
 import { requireLinux } from './require-linux.js';
 import { demoDeleteAndUndo } from './undo-delete.js';
@@ -61,6 +61,7 @@ export async function runPlaygroundDemo(
 ): Promise<CommandView> {
   requireLinux();
   const etcd = findEtcdBinary(flags.etcd);
+  await refuseUntrustedEtcd(etcd);
   if (nodes < demoNodesMin) {
     throw new Failure({
       exit: 'usage',
@@ -91,7 +92,7 @@ export async function runPlaygroundDemo(
     await waitUntilSettled(running);
     await stopPlayground(dir, progress, { remove: true });
     await waitUntilSettled(running);
-    await rm(dir, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
+    await removePlayground(playgroundPaths(dir));
   }
   return {
     document: undefined,

@@ -1,8 +1,10 @@
 /** Locates the etcd binary for a playground. */
 import { realpathSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
+import { firstChangeableEntry } from '@etcd-agent/platform';
 import { findOnPath, findUnpackedBinary, isExecutable } from '../../base/advice/user-shell.js';
 import { Failure } from '../../base/failure.js';
+import { untrustedBinaryFailure } from '../../operations/install-etcd/local-launcher.js';
 
 /**
  * Returns the path of the etcd binary. The order of precedence is `--etcd`, the playground's previous binary
@@ -21,6 +23,20 @@ export function findEtcdBinary(flag: string | undefined, previous?: string): str
   // Resolve symlinks now, because a symlink could point to a different etcd version when the playground restarts.
   if (found !== undefined) return realpathSync(found);
   throw missing('there is no etcd on the PATH');
+}
+
+/**
+ * A playground runs etcd and its tools as the caller. Throws Failure if that would give root to another user.
+ * @param coordinator the running script. If other users can change it too, as in their checkout, root already trusts them.
+ */
+export async function refuseUntrustedEtcd(etcd: string, coordinator = process.argv[1]!): Promise<void> {
+  if (process.getuid?.() !== 0 || (await firstChangeableEntry(coordinator)) !== undefined) return;
+  const tools = ['etcdctl', 'etcdutl'].map((name) => join(dirname(etcd), name));
+  for (const binary of [etcd, ...tools].filter(isExecutable)) {
+    const entry = await firstChangeableEntry(binary);
+    if (entry !== undefined)
+      throw untrustedBinaryFailure(binary, `another user owns ${entry} or can write to it`);
+  }
 }
 
 function missing(what: string): Failure {

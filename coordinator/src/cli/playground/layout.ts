@@ -1,6 +1,8 @@
 /** Playground file layout. All files live in one directory, and a marker file identifies that directory as a playground. */
+
+import { randomUUID } from 'node:crypto';
 import { homedir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { isSameProcess, linuxFiles, type ProcessIdentity } from '@etcd-agent/platform';
 import * as z from 'zod';
 import { Failure } from '../../base/failure.js';
@@ -66,6 +68,28 @@ export async function writePlaygroundMarker(
   content: PlaygroundMarker,
 ): Promise<void> {
   await linuxFiles.writeAtomic(mark, `${JSON.stringify(content, null, 2)}\n`, { mode: 0o600 });
+}
+
+/** The nodes, the state, the topology, and what an interrupted write or removal leaves. */
+const playgroundEntry = /^(etcd\d|coordinator|cluster\.yaml|\..+\.etcd-agent-tmp|\.etcd-agent-deleted-.+)$/;
+
+/**
+ * Deletes the playground's files, and its directory unless that has other files. The marker is deleted last, so that an
+ * interrupted removal can be repeated.
+ */
+export async function removePlayground({ dir, mark }: PlaygroundPaths): Promise<void> {
+  if (!(await linuxFiles.exists(dir))) return;
+  for (const name of await linuxFiles.list(dir))
+    if (playgroundEntry.test(name)) await linuxFiles.removeTree(await markForDeletion(join(dir, name)));
+  await linuxFiles.remove(mark);
+  await linuxFiles.removeIfEmpty(dir);
+}
+
+/** Gives a path that the playground created a name that `removeTree` accepts, and returns the new path. */
+export async function markForDeletion(path: string): Promise<string> {
+  const renamed = join(dirname(path), `.etcd-agent-deleted-${randomUUID()}`);
+  await linuxFiles.move(path, renamed);
+  return renamed;
 }
 
 export async function runningAgents(mark: PlaygroundMarker): Promise<ReadonlyMap<string, ProcessIdentity>> {

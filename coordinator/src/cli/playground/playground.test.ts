@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { silentContext } from '../../base/context.js';
@@ -70,3 +70,16 @@ it('a reused process ID is not an agent, and a recreated playground is not the o
   await writePlaygroundMarker(at, marker);
   expect(await isPlaygroundStoppedSince(at, started)).toBe(true);
 });
+
+it.runIf(process.platform === 'linux').each([[[]], [['backup', 'etcd0.copy']]])(
+  'playground down deletes only its own files, and keeps %j',
+  async (foreign) => {
+    const at = playgroundPaths(testDirectory());
+    await writePlaygroundMarker(at, marker);
+    writeFileSync(at.topology, '');
+    for (const name of ['etcd0', 'coordinator', '.etcd-agent-deleted-1', ...foreign])
+      mkdirSync(join(at.dir, name, 'inner'), { recursive: true });
+    await stopPlayground(at.dir, progress, { remove: true });
+    expect(existsSync(at.dir) && readdirSync(at.dir)).toEqual(foreign.length > 0 && foreign);
+  },
+);

@@ -3,7 +3,6 @@
  * needs only one directory and some free loopback ports.
  */
 import { once } from 'node:events';
-import { rm } from 'node:fs/promises';
 import { agentCommand, type LocalAgent, localAgent } from '@etcd-agent/agent';
 import {
   acceptsConnections,
@@ -22,6 +21,7 @@ import { readNodeRecord } from '../../cluster/link/node-records.js';
 import { type Cluster, openCluster } from '../../cluster/record/open-cluster.js';
 import { bootstrap } from '../../operations/setup/bootstrap/run.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
+import { makeProtectedDirectory } from '../../store/state/state-dir.js';
 import { bindAddress } from '../../store/topology/addresses.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { initHandler } from '../commands/setup/init.js';
@@ -32,6 +32,7 @@ import {
   type PlaygroundPaths,
   playgroundPaths,
   readPlaygroundMarker,
+  removePlayground,
   runningAgents,
   writePlaygroundMarker,
 } from './layout.js';
@@ -66,7 +67,7 @@ export async function startPlayground(options: StartPlaygroundOptions): Promise<
   const at = playgroundPaths(options.dir);
   let mark = await readPlaygroundMarker(at);
   if (mark === undefined) {
-    await linuxFiles.makeDirectory(at.dir, { mode: 0o700 });
+    await makeProtectedDirectory(at.dir);
     const nodes = Array.from({ length: options.nodes }, (_, index) => ({ name: `etcd${index}` }));
     mark = {
       apiVersion: 'etcd-agent/v1',
@@ -108,7 +109,7 @@ function requireAgent(): void {
 
 /**
  * Stops the agent and etcd on all nodes except those listed in `leave`. If `remove` is true, also deletes the
- * playground directory.
+ * playground's files.
  */
 export async function stopPlayground(
   dir: string,
@@ -136,9 +137,7 @@ export async function stopPlayground(
       }),
     ),
   );
-  // Deleting the whole directory is safe because the marker file identifies it as a playground. Retries are needed
-  // because an agent that was just stopped may still have a write in flight.
-  if (options.remove) await rm(dir, { recursive: true, maxRetries: 5, retryDelay: 100 });
+  if (options.remove) await removePlayground(at);
   else if (nodes.length === mark.nodes.length)
     await writePlaygroundMarker(at, { ...mark, nodes: nodes.map(({ name }) => ({ name })) });
   return { stopped: nodes.length };

@@ -21,7 +21,7 @@ export interface SymlinkGuard {
 type Action<T> = (safePath: string) => Promise<T>;
 
 /** Linux's O_PATH, which Node.js does not export. It opens a symlink, FIFO or device without side effects. */
-const pathOnly = 0o10000000;
+export const pathOnly = 0o10000000;
 /** The kernel's limit for one path. */
 const linksMax = 40;
 const writableByOthers = 0o022;

@@ -1,4 +1,13 @@
-import { chmodSync, linkSync, mkdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  linkSync,
+  mkdirSync,
+  readdirSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { temporaryDirectory } from '../testing/scratch.js';
@@ -53,4 +62,20 @@ test('a link in the working directory gives no access to a file outside it', asy
   symlinkSync(input, join(directory, 'link'));
   await expect(grant.revoke()).rejects.toThrow('not a regular file');
   expect(accessOf(input)).toEqual({ ...caller, mode: 0o400 });
+});
+
+test.runIf(caller.uid === 0).each([
+  ['600', true],
+  ['640', true],
+  ['644', false],
+])("another program's input keeps its owner and its mode %s", async (mode, isCopied) => {
+  const { directory, input } = setUp();
+  chownSync(input, 77, 77);
+  chmodSync(input, mode);
+  const before = accessOf(input);
+  const { inputCopy, revoke } = await grantPathAccess({ directory, input }, user, directory);
+  expect(accessOf(input)).toEqual(before);
+  expect(inputCopy && accessOf(inputCopy)).toEqual(isCopied ? { ...user.owner, mode: 0o600 } : undefined);
+  await revoke();
+  expect([accessOf(input), readdirSync(directory)]).toEqual([before, []]);
 });

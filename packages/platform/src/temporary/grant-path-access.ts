@@ -1,15 +1,18 @@
 /** Gives an unprivileged program access to root's files for the duration of one run. */
 import { constants } from 'node:fs';
-import { chmod, chown, lchown, lstat, open, readdir } from 'node:fs/promises';
+import { chmod, chown, copyFile, lchown, lstat, open, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errnoOf } from '../files/file-error.js';
 import type { FileOwner } from '../files/files.js';
+import { isWithinDirectory } from '../files/mounts.js';
 import { withSymlinkSafeEntry } from '../files/symlink-guard.js';
 import type { ProgramUser, SharedPaths } from './temporary-program.js';
 
 export interface PathAccessGrant {
   /** The user that has access. */
   readonly user: ProgramUser;
+  /** The file that the program must read instead of the input. */
+  readonly inputCopy?: string | undefined;
   /** Withdraws the access. Rejects if the directory contains anything but files and directories. */
   revoke(): Promise<void>;
 }
@@ -17,25 +20,51 @@ export interface PathAccessGrant {
 /** The number of runs that are reading each input file. */
 const readers = new Map<string, number>();
 
+/** @param lendsOnlyFrom see `LauncherConfig` */
 export async function grantPathAccess(
   { directory, input }: Partial<SharedPaths>,
   preferred: ProgramUser,
+  lendsOnlyFrom?: string,
 ): Promise<PathAccessGrant> {
   if (directory === undefined) return { user: preferred, revoke: async () => {} };
   const lender: FileOwner = await lstat(directory);
-  const squashed = await squashedUser(input ?? directory, preferred);
+  const ownInput = input !== undefined && isLendable(input, lendsOnlyFrom) ? input : undefined;
+  const squashed = await squashedUser(ownInput ?? directory, preferred);
   const user = squashed ?? preferred;
+  let inputCopy: string | undefined;
+  if (input !== undefined && (await isInputCopied(input, user, lendsOnlyFrom))) {
+    inputCopy = join(directory, 'input');
+    await copyFile(input, inputCopy, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE);
+  }
   await withSymlinkSafeEntry(directory, (entry) => transferTree(entry, user.owner, directory));
-  const lentInput = squashed === undefined ? input : undefined;
+  const lentInput = squashed === undefined ? ownInput : undefined;
   if (lentInput !== undefined) await grantInputAccess(lentInput, user.owner);
   return {
     user,
+    inputCopy,
     async revoke() {
-      // The file may have been deleted, and its private parent directory protects it in any case.
+      // The file may have been deleted meanwhile.
       if (lentInput !== undefined) await revokeInputAccess(lentInput).catch(() => {});
       await withSymlinkSafeEntry(directory, (entry) => transferTree(entry, lender, directory));
+      if (inputCopy !== undefined) await rm(inputCopy, { force: true });
     },
   };
+}
+
+/** Whether a run needs disk space for a copy of `input`, because its user cannot read the original. */
+export async function isInputCopied(
+  input: string,
+  user: ProgramUser | undefined,
+  lendsOnlyFrom: string | undefined,
+): Promise<boolean> {
+  if (user === undefined || isLendable(input, lendsOnlyFrom)) return false;
+  const { uid, mode } = await stat(input);
+  const required = uid === user.owner.uid ? 0o400 : 0o044;
+  return (mode & required) !== required;
+}
+
+function isLendable(input: string, lendsOnlyFrom: string | undefined): boolean {
+  return lendsOnlyFrom === undefined || isWithinDirectory(input, lendsOnlyFrom);
 }
 
 /** NFS with root_squash assigns root's files to an unprivileged user and refuses chown. The program then runs as that user. */

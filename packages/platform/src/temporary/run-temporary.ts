@@ -1,8 +1,9 @@
 /** Runs a temporary program under either service manager, and lends it the files that it needs. */
 
 import { StallWatchdog } from '../host/process-progress.js';
-import type { ProgramResult } from '../process/run-program.js';
+import { type ProgramResult, runProgram } from '../process/run-program.js';
 import { grantPathAccess, type PathAccessGrant } from './grant-path-access.js';
+import { mayRunAsRoot } from './root-trust.js';
 import { runAsProcess } from './temporary-process.js';
 import type { LauncherConfig, TemporaryProgram } from './temporary-program.js';
 import { runAsUnit } from './temporary-unit.js';
@@ -23,8 +24,12 @@ export async function runTemporaryProgram(
   let loan: PathAccessGrant | undefined;
   let result: ProgramResult;
   try {
-    if (user !== undefined) loan = await grantPathAccess(program, user);
-    result = await run({ ...launcher, ...(loan && { user: loan.user }) }, program, signal);
+    if (user !== undefined) loan = await grantPathAccess(program, user, launcher.lendsOnlyFrom);
+    result = await run(
+      { ...launcher, ...(loan && { user: loan.user }) },
+      { ...program, ...(loan?.inputCopy && { input: loan.inputCopy }) },
+      signal,
+    );
   } catch (error) {
     const { code = 'UNKNOWN', message } = error as NodeJS.ErrnoException;
     result = { kind: 'notStarted', code, message, stdout: '', stderr: '' };
@@ -51,4 +56,25 @@ export async function runWithStallTimeout(
     stdout: result.stdout,
     stderr: result.stderr,
   };
+}
+
+interface VersionQuery {
+  readonly binary: string;
+  readonly argument: string;
+  readonly environment: Readonly<Record<string, string>>;
+  readonly timeoutMs: number;
+}
+
+/**
+ * Runs etcd or one of its tools to print its version. The program reads no data, so root runs it directly if it may:
+ * that needs no unit, and before an adoption only root may be able to execute it.
+ */
+export async function runVersionQuery(
+  launcher: LauncherConfig,
+  { binary, argument, environment, timeoutMs }: VersionQuery,
+): Promise<ProgramResult> {
+  const hasNoIsolation = launcher.user === undefined && launcher.serviceManager === 'process';
+  if (hasNoIsolation || (await mayRunAsRoot(binary)))
+    return runProgram(binary, [argument], { timeoutMs, env: environment });
+  return runTemporaryProgram(launcher, { binary, args: () => [argument], environment, timeoutMs });
 }

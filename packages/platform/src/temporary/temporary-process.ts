@@ -1,7 +1,9 @@
 /** Runs a temporary program as a child process, for hosts without systemd. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { constants } from 'node:fs';
 import { type FileHandle, open, realpath } from 'node:fs/promises';
+import { pathOnly } from '../files/symlink-guard.js';
 import { killProcessGroup, type ProgramResult } from '../process/run-program.js';
 import {
   environmentOf,
@@ -14,9 +16,12 @@ import {
 } from './temporary-program.js';
 
 const raiseOomScoreCommand = `{ echo ${oomScoreAdjust} >/proc/self/oom_score_adj; } 2>/dev/null`;
+/** $2 is the same binary through a descriptor, for a user who cannot enter its directory, such as /root. */
+const selectBinaryCommand = 'binary=$1; test -x "$1" || binary=$2; shift 2';
+const setup = `${raiseOomScoreCommand}; ${selectBinaryCommand}`;
 const scripts: Readonly<Record<ProcessPriority, string>> = {
-  normal: `${raiseOomScoreCommand}; exec "$@"`,
-  low: `${raiseOomScoreCommand}; ionice -c 2 -n ${lowPriority.ioLevel} -p $$ 2>/dev/null; exec nice -n ${lowPriority.nice} "$@"`,
+  normal: `${setup}; exec "$binary" "$@"`,
+  low: `${setup}; ionice -c 2 -n ${lowPriority.ioLevel} -p $$ 2>/dev/null; exec nice -n ${lowPriority.nice} "$binary" "$@"`,
 };
 /** Kills the process group $1 when stdin closes, which the kernel does even if the caller is killed with SIGKILL. */
 const watcherScript = 'read -r line; kill -9 "-$1"';
@@ -31,10 +36,10 @@ export async function runAsProcess(
 ): Promise<ProgramResult> {
   const handles: FileHandle[] = [];
   // A path through an inherited descriptor needs no access to the parent directories.
-  const share = async (path: string | undefined): Promise<string> => {
+  const share = async (path: string | undefined, flags = constants.O_RDONLY): Promise<string> => {
     if (path === undefined) return '';
     if (user === undefined) return realpath(path);
-    handles.push(await open(path));
+    handles.push(await open(path, flags));
     return `/proc/self/fd/${firstSharedDescriptor + handles.length - 1}`;
   };
   try {
@@ -42,8 +47,12 @@ export async function runAsProcess(
       directory: await share(program.directory),
       input: await share(program.input),
     };
+    const binaries = [
+      program.binary,
+      user === undefined ? program.binary : await share(program.binary, pathOnly),
+    ];
     const args = program.args(visible);
-    const child = spawn('/bin/sh', ['-c', scripts[priority], 'sh', program.binary, ...args], {
+    const child = spawn('/bin/sh', ['-c', scripts[priority], 'sh', ...binaries, ...args], {
       env: { ...environmentOf(program, visible) },
       cwd: '/',
       stdio: ['ignore', 'pipe', 'pipe', ...handles.map(({ fd }) => fd)],

@@ -19,6 +19,8 @@ export interface LauncherConfig {
   /** If omitted, programs run as the caller's user. */
   readonly user?: ProgramUser;
   readonly priority: ProcessPriority;
+  /** If set, an input outside this directory is not ours, and keeps its mode and owner. */
+  readonly lendsOnlyFrom?: string;
 }
 
 /** The paths that a program can use even if its user cannot enter their parent directories. */

@@ -56,7 +56,7 @@ export async function runAsUnit(
     return result ?? { kind: 'notStarted', code: 'UNKNOWN', message, ...output };
   } finally {
     await rm(runtimeUnitPath(name), { force: true });
-    await rm(paths.root, { recursive: true, force: true });
+    await files.removeTree(paths.root);
   }
 }
 

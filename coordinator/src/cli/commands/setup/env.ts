@@ -1,10 +1,14 @@
 /** `coordinator env`: prints shell exports that configure etcdctl. */
 
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { isAtLeast, parseEtcdVersion } from '@etcd-agent/etcd';
-import { proxyVariablesIn } from '@etcd-agent/platform';
+import {
+  proxyVariablesIn,
+  runVersionQuery,
+  selinuxBinariesDirectory,
+  sharedBinariesDirectory,
+} from '@etcd-agent/platform';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
@@ -13,13 +17,14 @@ import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
+import { localLauncher } from '../../../operations/install-etcd/local-launcher.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { loginFile } from '../../../store/ca/etcd-login-file.js';
 
 const etcdctlMsMax = 2_000;
 /** Where an agent on this host installs an etcd archive, without and with SELinux. */
-const agentEtcdctl = ['/usr/local/lib', '/usr/libexec'].map(
-  (dir) => `${dir}/etcd-agent/etcd/current/etcdctl`,
+const agentEtcdctl = [sharedBinariesDirectory, selinuxBinariesDirectory].map(
+  (dir) => `${dir}/current/etcdctl`,
 );
 
 export async function envHandler({ stateDir }: CommandContext): Promise<CommandView> {
@@ -78,10 +83,12 @@ export function noProxyCommands(addresses: string): readonly string[] {
  */
 async function isV3Only(etcdctl: string | undefined): Promise<boolean> {
   if (etcdctl === undefined) return false;
-  const output = await new Promise<string>((resolve) => {
-    const options = { env: { ETCDCTL_API: '3' }, timeout: etcdctlMsMax };
-    execFile(etcdctl, ['version'], options, (_, stdout) => resolve(stdout));
+  const { stdout } = await runVersionQuery(await localLauncher(), {
+    binary: resolve(etcdctl),
+    argument: 'version',
+    environment: { ETCDCTL_API: '3' },
+    timeoutMs: etcdctlMsMax,
   });
-  const version = parseEtcdVersion(/^etcdctl version: (\S+)/m.exec(output)?.[1] ?? '');
+  const version = parseEtcdVersion(/^etcdctl version: (\S+)/m.exec(stdout)?.[1] ?? '');
   return version !== undefined && isAtLeast(version, '3.6.0');
 }

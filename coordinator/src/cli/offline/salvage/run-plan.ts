@@ -4,12 +4,13 @@ import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { loadOfflineCore, type RestoreTool, type SalvageResult } from '@etcd-agent/agent';
 import type { LogSegment, salvage } from '@etcd-agent/etcd';
-import { FileError, linuxFiles } from '@etcd-agent/platform';
+import { FileError, isInputCopied, linuxFiles } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { type PhaseReporter, throttleByPercent } from '../../../base/progress.js';
+import { scratchLauncher } from '../../../operations/install-etcd/local-launcher.js';
 import type { Scratch } from '../scratch-directory.js';
 import { lackOfSpace, requireSpace } from './output-file.js';
 import type { Findings } from './plan/findings.js';
@@ -47,9 +48,15 @@ export async function runPlan(
   const until = job.request.untilRevision;
   if (program === undefined && until !== undefined && until > plan.base.revision)
     return { kind: 'endsEarly', revision: plan.base.revision };
-  const directory = join(scratch.directory, 'attempt');
+  const directory = join(scratch.directory, '.etcd-agent-attempt');
   const baseBytes = baseFile === undefined ? 0 : (await stat(baseFile)).size;
-  const copies = plan.base.kind === 'previousTransaction' ? 2 : 1;
+  const replay = program && {
+    program,
+    launcher: await scratchLauncher(scratch.directory, [program.etcd.path, program.path]),
+  };
+  const isCopied =
+    baseFile !== undefined && (await isInputCopied(baseFile, replay?.launcher.user, scratch.directory));
+  const copies = isCopied || plan.base.kind === 'previousTransaction' ? 2 : 1;
   await requireSpace(scratch.directory, program === undefined ? baseBytes : copies * baseBytes + replayBytes);
   const { runSalvage } = await loadOfflineCore();
   try {
@@ -61,13 +68,7 @@ export async function runPlan(
         segments: withProgress(readLog(findings, plan.pieces), plan, report),
         target: until === undefined ? 'end' : { revision: until, index: 0 },
         directory,
-        replay: program && {
-          ...etcdDefaults,
-          program,
-          memberName,
-          launcher: scratch.launcher,
-          reserveBytes: walFileBytes,
-        },
+        replay: replay && { ...etcdDefaults, ...replay, memberName, reserveBytes: walFileBytes },
       }),
     );
     return { kind: 'salvaged', result };

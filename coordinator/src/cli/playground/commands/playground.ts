@@ -1,5 +1,4 @@
-/** `coordinator playground up|status|down`. */
-import { rm } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
 import { systemClock } from '@etcd-agent/platform';
 import { nextStep, withNextStep } from '../../../base/advice/next-step.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
@@ -20,13 +19,14 @@ import type { CliOptions } from '../../definitions/index.js';
 import { endpointHealthLine, memberTable } from '../../output/members.js';
 import { printView } from '../../output/render.js';
 import { noPlaygroundAdvice, playgroundCommand, playgroundStoppedAdvice } from '../advice.js';
-import { findEtcdBinary } from '../etcd-binary.js';
+import { findEtcdBinary, refuseUntrustedEtcd } from '../etcd-binary.js';
 import { abortableProgress, trapInterruptSignals, waitUntilSettled } from '../interruption.js';
 import {
   isPlaygroundStoppedSince,
   playgroundDir,
   playgroundPaths,
   readPlaygroundMarker,
+  removePlayground,
   runningAgents,
 } from '../layout.js';
 import { startPlayground, stopPlayground } from '../playground.js';
@@ -51,6 +51,7 @@ export async function playgroundUpHandler(
   const keep = before !== undefined;
   const interruption = trapInterruptSignals();
   const etcd = findEtcdBinary(flags.etcd, before?.etcd);
+  await refuseUntrustedEtcd(etcd);
   if (before !== undefined && etcd !== before.etcd && (await runningAgents(before)).size > 0)
     context.terminal.show(
       `the running agents keep their etcd binary; to use ${etcd}, first run: ${playgroundCommand('down --keep', dir)}`,
@@ -135,7 +136,7 @@ async function stopPartiallyStarted(
     // A slow startup phase may have written more files since the directory was deleted. Give that phase time to finish,
     // then delete the directory again.
     await waitUntilSettled(coming);
-    await rm(dir, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
+    await removePlayground(playgroundPaths(dir));
     return new Failure({ exit: 'interrupted', what: 'interrupted; everything was stopped and removed' });
   }
   return new Failure({
@@ -183,11 +184,12 @@ export async function playgroundDownHandler(
   requireLinux();
   const dir = playgroundDir(flags.dir);
   const { stopped } = await stopPlayground(dir, progress, { remove: !flags.keep });
+  const removed = existsSync(dir) ? `the playground's files from ${dir}` : dir;
   return {
     document: { kind: 'PlaygroundDown', dir, stopped, removed: !flags.keep },
     table: flags.keep
       ? `Stopped ${stopped} nodes and kept their data in ${dir}.`
-      : `Stopped ${stopped} nodes and removed ${dir}.`,
+      : `Stopped ${stopped} nodes and removed ${removed}.`,
     ...(flags.keep ? { notes: [nextStep(playgroundStoppedAdvice({ dir }).next)] } : {}),
   };
 }
