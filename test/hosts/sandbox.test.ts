@@ -192,9 +192,13 @@ function defineTests(lab: Lab): void {
 
   test('the killed test restores leave no files behind, and only root can read the snapshots', async () => {
     const others = () =>
-      readdirSync(host.path(snapshots)).filter((name) => !/\.snapshot\.(db|json)$/.test(name));
-    await expect.poll(others, pollOptions).toEqual(['incoming', 'log', 'tested.json']);
-    const modes = await host.sh(`cd ${snapshots}; stat -c '%a %U:%G' . incoming log *.db | sort -u`);
+      readdirSync(host.path(snapshots)).filter((name) => !/\.(snapshot\.(db|json)|owner\.json)$/.test(name));
+    await expect.poll(others, pollOptions).toEqual([expect.stringMatching(/^\.etcd-agent-etcd0-/)]);
+    const workFiles = () => readdirSync(host.path(`${snapshots}/${others()[0]}`));
+    await expect.poll(workFiles, pollOptions).toEqual(['incoming', 'log', 'tested.json']);
+    const modes = await host.sh(
+      `cd ${snapshots}; stat -c '%a %U:%G' . .etcd-agent-* .etcd-agent-*/*/ *.db | sort -u`,
+    );
     expect(modes).toBe('600 root:root\n700 root:root');
   });
 

@@ -1,5 +1,8 @@
 /** Authentication on a single real member, through restores. */
+
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
 import { beforeAll, expect, test } from 'vitest';
 import { runSuggestedCommand } from '../support/advice.js';
 import { expectExit, rotatingEtcdVersion, type TestCluster, testCluster } from '../support/index.js';
@@ -65,3 +68,20 @@ if (rotatingVariant([false, false, true]))
     expectExit(await restore('undo'), 0);
     expectExit(await run('status'), 0);
   });
+
+test("a user's name cannot control the terminal, and a role's keys stay out of the support bundle", async () => {
+  const commands = [
+    'user add eve\x1b[2J:secret',
+    'role add payroll',
+    'role grant-permission payroll read /salaries',
+    'role revoke-permission payroll /salaries',
+  ];
+  for (const command of commands) expectExit(await cluster.etcdctl(command.split(' ')), 0);
+  const { stdout, stderr } = await run('auth', 'status');
+  expect(stdout).toContain('eve');
+  expect(stdout + stderr).not.toContain('\x1b');
+  expectExit(await run('support-bundle', path('bundle.tar.gz')), 0);
+  const bundle = gunzipSync(readFileSync(path('bundle.tar.gz'))).toString();
+  expect(bundle).toContain('revoked');
+  expect(bundle).not.toContain('/salaries');
+});

@@ -294,12 +294,17 @@ describe('a salvage leaves no file', () => {
     const directory = createWorkspace('output');
     // This etcd hangs, so the salvage cannot finish before the signal.
     const etcd = join(createWorkspace('bin'), 'etcd');
-    const script = `[ "$1" = --version ] && exec ${binaries.etcd} "$1"; sleep 1; touch "$0.started"; sleep 600; exit`;
+    const script = `[ "$1" = --version ] && exec ${binaries.etcd} "$1"; sleep 1; exec sh -c 'sleep 600; exit' ${directory}/hung`;
     writeFileSync(etcd, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
     const tool = binaries.etcdutl ?? binaries.etcdctl;
     symlinkSync(tool, join(dirname(etcd), basename(tool)));
     const running = start(directory, [restored.dataDir, '--etcd', etcd]);
-    await waitFor('the temporary etcd', () => existsSync(`${etcd}.started`), 120_000);
+    const { pid } = await waitFor(
+      'the temporary etcd',
+      () => processesUsingDir(`${directory}/hung`)[0],
+      120_000,
+    );
+    expect(readFileSync(`/proc/${pid}/status`, 'utf8')).toMatch(/^Uid:\s+[1-9]/m);
     expect(readdirSync(directory)).toHaveLength(1);
     running.kill(signal);
     await running.ended;

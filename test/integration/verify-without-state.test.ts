@@ -153,8 +153,7 @@ test.runIf(process.getuid?.() === 0)(
       chownSync(join(bin, name), 4321, 4321);
     }
     const before = statSync(join(dir, 'backup.db'));
-    const asRoot = () =>
-      verify(['backup.db', '--etcd', bin], { NODE_OPTIONS: '', COORDINATOR_STATE: join(home, 'state') });
+    const asRoot = () => verify(['backup.db', '--etcd', bin], { NODE_OPTIONS: '' });
     expectExit(await asRoot(), 0);
     expect(statSync(join(dir, 'backup.db')).ctimeMs).toBe(before.ctimeMs);
     // Root could still execute this file.
