@@ -10,7 +10,7 @@ import {
   symlinkSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { linuxFiles } from '@etcd-agent/platform';
+import { FileError, linuxFiles } from '@etcd-agent/platform';
 import { historyIdOf, type StoredSnapshot } from '@etcd-agent/protocol';
 import { beforeEach, expect, test } from 'vitest';
 import {
@@ -121,6 +121,23 @@ test('a snapshot never takes the name of an existing one', async () => {
   expect(await store.list()).toEqual([first]);
 });
 
+test('a name that was claimed before a power cut is free only for the same node', async () => {
+  const store = await storeOf(node);
+  await store.prepare();
+  await store.layout.claim({ name: nameOf(1), origin: 'scheduled' });
+  await expect(add(await peerStore(), 1)).rejects.toThrow('another node');
+  expect([await add(store, 1)]).toEqual(await store.list());
+});
+
+test("another user's snapshot is skipped, but a read error fails the listing", async () => {
+  const store = await storeOf(node);
+  await add(store, 1);
+  node.files.readText = (path) => Promise.reject(new FileError('read', path, 'EACCES', 'denied'));
+  expect(await store.list()).toEqual([]);
+  node.files.readText = (path) => Promise.reject(new FileError('read', path, 'EIO', 'failed'));
+  await expect(store.list()).rejects.toMatchObject({ code: 'EIO' });
+});
+
 test('each node has its own copy of a received snapshot', async () => {
   const store = await storeOf(node);
   const peer = await peerStore();
@@ -155,6 +172,7 @@ test("an earlier release's files are taken over if they are this cluster's, and 
   const uploaded = await add(earlier, 3, { name: 'received-3.snapshot.db', origin: 'received' });
   const foreign = await add(earlier, 4, { name: nameOf(4, 'staging') });
   const part = createFile(join(dir, 'incoming', 'own.part'));
+  restoreCluster();
   const store = await storeOf(node);
   await new Snapshots(node.host).removeInterrupted();
 

@@ -28,11 +28,11 @@ test.each([
 });
 
 test.each([
-  ['a current member', ['b1 etcd1 here', 'f etcd2 here'], true],
+  ['a current member', ['b1 etcd1 here', 'f etcd2 there'], true],
   ['a repaired member', ['c etcd0 here'], true],
   ['the initial members from before a restore', ['a etcd0 here'], true],
   ['unknown members', ['f etcd0 here'], false],
-  ['our member and its copy at another address', ['b etcd0 here', 'f etcd0 there'], false],
+  ['our member and its copy at another address', ['b etcd0 here', 'f etcd0 there', 'e etcd1 there'], false],
   ['no members', [], false],
 ])('a database with %s (%j) is attributed to this cluster: %s', (_, rows, expected) => {
   const members = rows.map((row) => {
