@@ -57,11 +57,10 @@ export async function checkTakeover(
   version: string,
 ): Promise<TakeoverCheck> {
   const walDisk = dirname(found.walDir);
-  const [problems, binary, dropIns, lockout, sharedDisk] = await Promise.all([
+  const [problems, binary, dropIns, sharedDisk] = await Promise.all([
     Promise.all([unitProblems(host, found), binaryProblems(host, found, version), dataProblems(host, found)]),
     findBinary(host, found.running, version),
     unitDirectory === undefined ? [] : conflictingDropIns(host.files, unitDirectory),
-    lockoutWarnings(host),
     unmountedWalDisk(host, { dataDir: found.dataDir, walDir: walDisk }),
   ]);
   const previous = await previousSpec(host);
@@ -78,7 +77,6 @@ export async function checkTakeover(
     warnings: [
       ...dropIns.map((path) => `${path} conflicts with the agent's drop-in and is moved aside`),
       ...(await goRuntimeWarnings(host.files, found.running.files, dropIns)),
-      ...lockout,
     ],
     hasBinary: binary !== undefined,
     walDisk: sharedDisk === undefined ? walDisk : null,
@@ -159,20 +157,4 @@ async function dataProblems(
           fix: `run chmod o+x ${closed}`,
         },
       ];
-}
-
-/** Applications often read their client certificates from etcd's directory, which the agent closes to other users. */
-async function lockoutWarnings(host: AgentHost): Promise<string[]> {
-  const { files, paths } = host;
-  const [status, account] = await Promise.all([files.stat(paths.etcdConfigDir), etcdAccount(host)]);
-  if (status.kind !== 'directory' || account.kind !== 'account') return [];
-  const isOpen =
-    (status.mode & 0o001) !== 0 ||
-    ((status.mode & 0o010) !== 0 && ![0, account.owner.gid].includes(status.gid)) ||
-    ![0, account.owner.uid].includes(status.uid);
-  const hasMore = (await files.list(paths.etcdConfigDir)).some((name) => !/\.(conf|env|ya?ml)$/.test(name));
-  if (!isOpen || !hasMore) return [];
-  return [
-    `${paths.etcdConfigDir} becomes readable only by root and group ${account.name}; if an application reads certificates there as another user, give it copies first`,
-  ];
 }

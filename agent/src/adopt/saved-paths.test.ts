@@ -67,7 +67,7 @@ test('a file that etcd created after the takeover gets the original owner of its
 
 test('restoring a file does not open up its private directory', async () => {
   const { fake, host } = bareHost({ 'private/key': 'old' });
-  await host.files.makeDirectory(fake.path('private'), { mode: 0o700 });
+  await host.files.setAccess(fake.path('private'), { mode: 0o700 });
   await restorePath(host, await savePath(host, fake.path('private/key')));
   expect(await host.files.stat(fake.path('private'))).toMatchObject({ mode: 0o700 });
 });
@@ -80,7 +80,7 @@ test("a file and a directory of etcd's user are restored with their owner and mo
   await host.files.makeDirectory(paths[0], original);
   await host.files.writeAtomic(paths[1], 'old', original);
   const saved = await Promise.all(paths.map((path) => savePath(host, path)));
-  await host.files.makeDirectory(paths[0], changed);
+  await host.files.setAccess(paths[0], changed);
   await host.files.writeAtomic(paths[1], 'new', changed);
   for (const each of saved) await restorePath(host, each);
   for (const path of paths)

@@ -2,8 +2,8 @@
  * Backs up files, symlinks, directory permissions and the ownership of etcd's data, and restores them exactly. Symlinks
  * inside etcd's directories are never followed.
  */
-import { dirname, join } from 'node:path';
-import type { FileOwner, Files } from '@etcd-agent/platform';
+import { basename, dirname, join } from 'node:path';
+import { type FileOwner, type Files, isOwnPath } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { adoptionBackupPath, type SavedPath, type TakeoverJournal } from './journal.js';
@@ -57,13 +57,16 @@ async function bytesOf(files: Files, path: string): Promise<Uint8Array> {
 
 type Directories = Pick<TakeoverJournal, 'dataDir' | 'walDir'>;
 
-/** Returns the owner of each path that belongs to etcd, parents first. The data directory may also hold other files. */
+/** Returns the owner of each path that belongs to etcd, parents first. Its directories may also hold other files. */
 export async function dataOwners(
   files: Files,
   { dataDir, walDir }: Directories,
 ): Promise<Record<string, FileOwner>> {
   const owners: Record<string, FileOwner> = {};
   const visit = async (path: string, isRoot: boolean): Promise<void> => {
+    // A separate WAL directory can have any name.
+    const usualPath = dirname(path) === walDir ? join(dataDir, 'member', 'wal', basename(path)) : path;
+    if (!isRoot && !isOwnPath(usualPath)) return;
     const status = await files.stat(path);
     if ((status.kind !== 'file' && status.kind !== 'directory') || (status.link && !isRoot)) return;
     owners[path] = { uid: status.uid, gid: status.gid };

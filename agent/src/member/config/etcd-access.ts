@@ -4,7 +4,7 @@ import { Fault } from '@etcd-agent/protocol';
 import { type AgentHost, etcdAccount } from '../../host/agent-host.js';
 
 /**
- * Returns the owners and modes for etcd's configuration files: 0750 for the directory and 0640 for private keys, with
+ * Returns the owners and modes for etcd's configuration files: 0750 for a new directory and 0640 for private keys, with
  * group etcd. If etcd and the agent run as the same user, the modes are 0700 and 0600.
  */
 export async function etcdFilePermissions(

@@ -2,6 +2,7 @@
  * Installs `etcd.conf` and the six PEM files in /etc/etcd with the correct owners and modes. The agent keeps its own
  * copies in the state directory.
  */
+
 import {
   checkVersionSupport,
   type EtcdVersion,
@@ -18,6 +19,7 @@ import type { AgentPaths } from '../../host/config.js';
 import { memoizeByText } from '../../host/memoize-by-text.js';
 import { readOptionalText } from '../../host/read-optional-text.js';
 import { etcdWalSetting, linkExistingWal } from '../data/wal-links.js';
+import { prepareConfigDirectory } from './config-directory.js';
 import { etcdFilePermissions } from './etcd-access.js';
 import { hasRevocationLists, installRevocationFiles } from './revocation-files.js';
 
@@ -69,7 +71,7 @@ async function keepForeign({ files, clock }: AgentHost, path: string, options: W
 export async function installPems(host: AgentHost, pems: NodePems): Promise<void> {
   const { files, paths } = host;
   const access = await etcdFilePermissions(host);
-  await files.makeDirectory(paths.etcdConfigDir, access.directory);
+  await prepareConfigDirectory(host);
   await Promise.all([
     files.writeAtomic(paths.etcdKey, pems.etcdKey, access.secret),
     files.writeAtomic(paths.peerKey, pems.peerKey, access.secret),
@@ -100,7 +102,7 @@ export async function installConf(
   if (current === text) return false;
   if (current !== undefined && !current.startsWith(confHeader) && !host.keepsForeignCopy?.(paths.etcdConf))
     await keepForeign(host, paths.etcdConf, access.secret);
-  await files.makeDirectory(paths.etcdConfigDir, access.directory);
+  await prepareConfigDirectory(host);
   await files.writeAtomic(paths.etcdConf, text, access.public);
   return true;
 }
