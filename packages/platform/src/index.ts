@@ -15,6 +15,7 @@ export { linuxFiles } from './files/linux-files.js';
 export {
   type FileSystemInfo,
   fileSystemOf,
+  isWithinDirectory,
   type Mount,
   mayBeSameFileSystem,
   mountAt,

@@ -172,6 +172,7 @@ export function simFiles(outside: FilesEnvironment): Files {
         if (disk.entry(path)?.kind === 'directory' && disk.list(path).length === 0) disk.unlink(path);
       }),
     move: (from, to) => change({ kind: 'move', path: from, to }, () => disk.rename(from, to)),
+    moveBlocker: async () => undefined,
     // The simulated disk has no symlinks.
     readLink: async () => undefined,
     writeLink: (path) => Promise.reject(new Error(`cannot simulate the symlink ${path}`)),

@@ -24,8 +24,9 @@ import { clientCredentials } from '../../certificates/client-certificate.js';
 import type { Healer } from '../../heal/healer.js';
 import { walTail } from '../../heal/observe/local/local-facts.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { quarantinePaths, readWal } from '../../member/data/data-dir.js';
+import { readWal } from '../../member/data/data-dir.js';
 import { unmountedWalDisk } from '../../member/data/file-systems.js';
+import { quarantinePaths } from '../../member/data/quarantine-data.js';
 import { databasePath, databaseReadAttempts, readDatabase } from '../../member/data/read-database.js';
 import { usedBytesWithWal } from '../../member/data/wal-links.js';
 import { localEndpoint } from '../../member/local-endpoint.js';
@@ -207,6 +208,7 @@ export async function findQuarantines(
     const names = (await files.list(directory).catch(ignoreErrors(FileError))) ?? [];
     for (const name of names.filter((each) => each.startsWith(prefix))) {
       const path = join(directory, name);
+      if ((await files.exists(join(path, 'member')).catch(ignoreErrors(FileError))) === false) continue;
       const wal = await readWal(files, join(path, 'member', 'wal')).catch(ignoreErrors(FileError));
       found.push({
         path,

@@ -6,14 +6,9 @@ import { type ClusterOperation, Fault, type MemberSpec, type OperationView } fro
 import { readWalEndPosition, walTail } from '../../heal/observe/local/local-facts.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
-import {
-  classifyDataDir,
-  findQuarantine,
-  isDataEntry,
-  moveToQuarantine,
-  recordDataDir,
-} from '../../member/data/data-dir.js';
+import { classifyDataDir, listDataDir, recordDataDir } from '../../member/data/data-dir.js';
 import { compareFileSystems } from '../../member/data/file-systems.js';
+import { findQuarantine, moveToQuarantine, quarantineBlocker } from '../../member/data/quarantine-data.js';
 import { immediateKillMs } from '../../member/service/stop-deadlines.js';
 import { requireOperationSpec } from './operation-spec.js';
 
@@ -35,6 +30,9 @@ export async function quarantineForOperation(
       `${spec.etcd.dataDir}: ${content.why}; the data does not match any previous ID of this cluster and was left unchanged`,
       `inspect the directory, move it aside (mv ${spec.etcd.dataDir} ${spec.etcd.dataDir}.old), and run the same command again`,
     );
+  const blocker = await quarantineBlocker(host.files, spec.etcd.dataDir);
+  if (blocker !== undefined)
+    throw new Fault('refused', blocker, 'correct this, then run the same command again');
   await stopEtcd(host);
   // Drop any pending request to replace this member. The request is obsolete, because the member's data is being
   // quarantined.
@@ -79,8 +77,8 @@ export async function classifyData(host: AgentHost, spec: MemberSpec): Promise<C
       return { kind: 'none' };
     case 'ours':
       if (view.wal.kind === 'present') return 'own';
-      // The agent set up this directory, so any files left in it belong to the previous cluster.
-      return (await files.list(dataDir)).some(isDataEntry) ? { kind: 'former' } : { kind: 'none' };
+      // The agent set up this directory, so any etcd files left in it belong to the previous cluster.
+      return (await listDataDir(files, spec.etcd)).hasMember ? { kind: 'former' } : { kind: 'none' };
     case 'foreign': {
       // When a restore is being undone, a matching cluster ID means that the original data is already back in place. If
       // the member ID differs, automatic healing resolves that later.
@@ -119,15 +117,23 @@ export async function observeOperation(host: AgentHost, operation: string): Prom
   const spec = await effectiveSpec(host);
   if (spec === undefined)
     throw new Fault('refused', 'this node has not been configured yet', 'coordinator bootstrap');
-  const [dataDir, kept, journal, fileSystem, freeBytes] = await Promise.all([
+  const [dataDir, kept, journal, fileSystem, freeBytes, moveBlocker] = await Promise.all([
     host.store.dataDirRecord().then((record) => classifyDataDir(host.files, spec.etcd, { record, spec })),
     findQuarantine(host, spec, operation),
     host.heal.journal(),
     fileSystemOf(host, spec),
     host.files.freeBytes(spec.etcd.dataDir),
+    quarantineBlocker(host.files, spec.etcd.dataDir),
   ]);
   const quarantine = kept === null ? null : { ...kept, ...(await logPositionIn(host, kept.path)) };
-  return { dataDir, quarantine, repairOf: journal?.bootstrapId ?? null, fileSystem, freeBytes };
+  return {
+    dataDir,
+    quarantine,
+    repairOf: journal?.bootstrapId ?? null,
+    fileSystem,
+    freeBytes,
+    ...(moveBlocker && { moveBlocker }),
+  };
 }
 
 async function logPositionIn(

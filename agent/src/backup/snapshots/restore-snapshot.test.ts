@@ -13,7 +13,7 @@ function setUp(ending = '') {
   writeFileSync(node.tool.path, script, { mode: 0o700 });
   const request: RestoreRequest = {
     file: createFile(join(node.directory, 'snapshot'), '12345'),
-    dataDir: node.dataDir,
+    dataDir: stagedDir(node),
     name: 'etcd0',
     initialCluster: node.spec.initialCluster,
     token: 'token',
@@ -32,10 +32,10 @@ test.each([
   'a restore with %j gets only its own flags, and nothing from an interrupted attempt',
   async (changes, flags) => {
     const { node, restore } = setUp();
-    createFile(`${node.dataDir}.part/output/member/stale`);
+    createFile(`${stagedDir(node)}.part/output/member/stale`);
     await restore(changes);
-    expect(readdirSync(node.dataDir, { recursive: true })).toEqual(['member', 'member/args']);
-    expect(readFileSync(join(node.dataDir, 'member/args'), 'utf8')).toContain(`peer-urls=${flags}\n`);
+    expect(readdirSync(stagedDir(node), { recursive: true })).toEqual(['member', 'member/args']);
+    expect(readFileSync(join(stagedDir(node), 'member/args'), 'utf8')).toContain(`peer-urls=${flags}\n`);
   },
 );
 
@@ -46,7 +46,7 @@ test.each([
 ])('no data directory is left if the tool %s', async (_, ending, error) => {
   const { node, restore } = setUp(ending);
   await expect(restore()).rejects.toMatchObject(error);
-  expect(node.listFiles(/^data/)).toEqual([]);
+  expect(node.listFiles(/^\.restore/)).toEqual([]);
 });
 
 test('a restore needs enough space, an unused destination, and a tool that can bump the revision if requested', async () => {
@@ -55,7 +55,11 @@ test('a restore needs enough space, an unused destination, and a tool that can b
   await expect(restore({ bumpRevision: 1 })).rejects.toThrow('cannot bump');
   node.freeBytes = 128 * 1024 ** 2 + 4;
   await expect(restore()).rejects.toMatchObject({ kind: 'failed', message: expect.stringContaining('free') });
-  createFile(join(node.dataDir, 'live'));
+  createFile(join(stagedDir(node), 'live'));
   await expect(restore()).rejects.toThrow('refusing to overwrite');
-  expect(node.listFiles(/^data/)).toEqual(['data/live']);
+  expect(node.listFiles(/^\.restore/)).toEqual(['.restore-1/live']);
 });
+
+function stagedDir({ directory }: { directory: string }): string {
+  return join(directory, '.restore-1');
+}

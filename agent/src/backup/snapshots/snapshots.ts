@@ -23,7 +23,7 @@ import { Mutex } from '../../host/mutex.js';
 import { SingleTask } from '../../host/single-task.js';
 import { findRestoreTool } from '../../member/binary/restore-tool.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
-import { findQuarantine } from '../../member/data/data-dir.js';
+import { findQuarantine } from '../../member/data/quarantine-data.js';
 import type { ClusterAccess } from './compare-snapshot.js';
 import { copyDatabase } from './copy-database.js';
 import { Layouts } from './layout/layouts.js';

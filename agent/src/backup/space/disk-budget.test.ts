@@ -108,7 +108,7 @@ test.each([
     node.files.stat = async (path) => ({ ...(await stat(path)), dev: diskOf(path).length });
     node.files.freeBytes = async (path) => (diskOf(path) === full ? 0 : 1024 ** 4);
     expect(await enforce()).toHaveLength(2);
-    expect(node.listFiles(/quarantined/)).toHaveLength(count);
+    expect(node.listFiles(/snap\/db/)).toHaveLength(count);
   },
 );
 
@@ -153,7 +153,7 @@ test.each([
 
 test.each([
   ['the same', []],
-  ['another', ['data.old/quarantined']],
+  ['another', ['data.old/member/snap/db']],
 ])('if snapshots need space, an older quarantine on %s disk leaves %j', async (disk, expected) => {
   const { node, enforce } = await setUp();
   addQuarantines(node, ['data.old', 'data.latest']);
@@ -167,7 +167,7 @@ test.each([
 
 function addQuarantines(node: BackupNode, names: readonly string[]): void {
   node.healState.history = names.map((name) => {
-    createFile(join(node.directory, name, 'quarantined'), 'data');
+    createFile(join(node.directory, name, 'member/snap/db'), 'data');
     return {
       quarantines: [join(node.directory, name)],
       endedAt: new Date(node.nowMs - 60_000).toISOString(),

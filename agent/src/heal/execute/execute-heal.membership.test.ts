@@ -182,7 +182,7 @@ describe('finishing a repair', () => {
 it('an expired quarantine is deleted once a later repair has finished', async () => {
   const paths = [`${node.root}/first`, `${node.root}/second`];
   for (const [at, path] of paths.entries()) {
-    mkdirSync(path);
+    mkdirSync(`${path}/member`, { recursive: true });
     node.nowMs += node.spec.healing.quarantineMs + 1;
     await node.beginRepair({ quarantines: [path] });
     await node.run({ kind: 'finishRepair', id: testMemberId(6 + at) });

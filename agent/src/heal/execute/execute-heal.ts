@@ -11,8 +11,9 @@ import type { AgentHost } from '../../host/agent-host.js';
 import type { HealStore } from '../../host/state/heal-store.js';
 import type { RepairJournal } from '../../host/state/repair-journal.js';
 import { installConf } from '../../member/config/etcd-files.js';
-import { prepareDataDir, quarantineDataDir, readWal, recordDataDir } from '../../member/data/data-dir.js';
+import { prepareDataDir, readWal, recordDataDir } from '../../member/data/data-dir.js';
 import { recordFileSystems, requireWalDisk } from '../../member/data/file-systems.js';
+import { quarantineDataDir } from '../../member/data/quarantine-data.js';
 import {
   linkExistingWal,
   linkNewWal,

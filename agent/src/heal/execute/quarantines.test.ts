@@ -8,8 +8,8 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { HealStore } from '../../host/state/heal-store.js';
 import { recordFileSystems } from '../../member/data/file-systems.js';
 import { linkNewWal } from '../../member/data/wal-links.js';
-import { FakeNode } from '../../member/testing/fake-node.js';
-import { orphanedWal, pruneQuarantines } from './quarantines.js';
+import { FakeNode, writeFile } from '../../member/testing/fake-node.js';
+import { listRepairQuarantines, orphanedWal, pruneQuarantines } from './quarantines.js';
 
 const kib = 1024;
 const day = 86_400_000;
@@ -31,9 +31,9 @@ async function remainingAfterPrune(
     endedAt: new Date(Date.now() - ageDays * day).toISOString(),
   }));
   for (const path of history.flatMap(({ quarantines }) => quarantines)) {
-    mkdirSync(path);
+    mkdirSync(join(path, 'member/snap'), { recursive: true });
     // Sync the file, because its blocks may not be allocated until then.
-    await linuxFiles.writeAtomic(join(path, 'db'), Buffer.alloc(100 * kib, 1), { mode: 0o600 });
+    await linuxFiles.writeAtomic(join(path, 'member/snap/db'), Buffer.alloc(100 * kib, 1), { mode: 0o600 });
   }
   const heal = { read: async () => ({ history }) } as unknown as HealStore;
   const host = {
@@ -115,4 +115,25 @@ it('keeps an expired orphaned WAL that the member uses again', async () => {
   const history = [home, directory].map((path) => ({ quarantines: [path], endedAt: '2020-01-01T00:00:00Z' }));
   await pruneQuarantines(node.host, { read: async () => ({ history }) } as unknown as HealStore, node.spec);
   expect(existsSync(home)).toBe(true);
+});
+
+it("pruning keeps an operator's files, which then no longer count as a quarantine", async () => {
+  const mine = ['a/backup/mine.db', 'a/member/snap/db.bak'].map((name) => join(directory, name));
+  for (const path of mine) writeFile(path, 'mine');
+  await remainingAfterPrune([
+    { names: ['a'], ageDays: 9 },
+    { names: ['b'], ageDays: 8 },
+  ]);
+  expect([...mine, join(directory, 'a/member/snap/db')].map(existsSync)).toEqual([true, true, false]);
+  mkdirSync(join(directory, 'interrupted'));
+  const history = ['b', 'a', 'interrupted'].map((name) => ({
+    quarantines: [join(directory, name)],
+    endedAt: '2020-01-01T00:00:00Z',
+  }));
+  const listed = await listRepairQuarantines(
+    { files: linuxFiles, clock: systemClock },
+    { read: async () => ({ history }) } as unknown as HealStore,
+    { etcd, healing: healingPolicySchema.parse({}) },
+  );
+  expect(listed).toMatchObject([{ path: join(directory, 'b'), retention: 'protected' }]);
 });

@@ -6,7 +6,7 @@
  * replacement member became a voter.
  */
 import { join } from 'node:path';
-import type { Files } from '@etcd-agent/platform';
+import { type Files, isOwnPath } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { HealStore } from '../../host/state/heal-store.js';
@@ -33,6 +33,7 @@ export async function pruneQuarantines(
     if (retention !== 'expired') continue;
     await removeQuarantine(host.files, spec.etcd.dataDir, path);
     host.log.info({ path }, 'deleted a quarantined data directory that exceeded the age or size limit');
+    if (await host.files.exists(path)) host.log.warn({ path }, 'kept files that etcd did not create');
   }
 }
 
@@ -48,6 +49,16 @@ function etcdFilesIn(quarantine: string): string {
   return isWalParentDir(quarantine) ? quarantine : join(quarantine, 'member');
 }
 
+/** False if the move was interrupted, or if pruning has left only an operator's files. */
+async function hasEtcdFiles(files: Files, path: string): Promise<boolean> {
+  if (!isOwnPath(path)) return false;
+  const status = await files.stat(path);
+  if (status.kind !== 'directory' || status.link) return status.kind !== 'missing';
+  const names = await files.list(path);
+  for (const name of names) if (await hasEtcdFiles(files, join(path, name))) return true;
+  return names.length === 0;
+}
+
 /** Newest first. */
 export async function listRepairQuarantines(
   { files, clock }: Pick<AgentHost, 'files' | 'clock'>,
@@ -60,7 +71,7 @@ export async function listRepairQuarantines(
   const found: { path: string; repair: number; finishedMs: number; bytes: number }[] = [];
   for (const [repair, { quarantines, endedAt }] of history.entries()) {
     for (const path of quarantines) {
-      if (path === liveWal || (await files.stat(path)).kind !== 'directory') continue;
+      if (path === liveWal || !(await hasEtcdFiles(files, etcdFilesIn(path)))) continue;
       const bytes = await usedBytesWithWal(files, path);
       found.push({ path, repair, finishedMs: Date.parse(endedAt), bytes });
     }

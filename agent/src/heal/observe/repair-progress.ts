@@ -1,5 +1,6 @@
 /** Measures how long the current repair has gone without progress. */
 
+import { join } from 'node:path';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { ObservedState } from '../plan/observed-state.js';
 import { busyEtcdText } from './local/busy-etcd-detector.js';
@@ -17,7 +18,9 @@ export class RepairProgress {
     if (journal === undefined) return 0;
     if (data.busy === busyEtcdText) this.restart(nowMs);
     // While etcd is receiving a snapshot, the only sign of progress is that the data directory grows.
-    const bytes = journal.joining ? await this.host.files.usedBytes(dataDir).catch(() => 0) : 0;
+    const bytes = journal.joining
+      ? await this.host.files.usedBytes(join(dataDir, 'member')).catch(() => 0)
+      : 0;
     const applied = own.kind === 'answers' ? own.appliedIndex : '';
     const mark = `${journal.stage} ${journal.newId ?? ''} ${applied} ${bytes}`;
     if (mark !== this.last.mark) this.last = { mark, atMs: nowMs };

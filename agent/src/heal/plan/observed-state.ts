@@ -154,8 +154,10 @@ export interface ServiceFacts {
 export interface DataDirFacts {
   readonly kind: 'missing' | 'directory' | 'unknown';
   readonly why: string;
-  /** Whether the directory contains anything other than quarantined data. */
+  /** Whether the directory contains etcd data. Until the agent has used the directory, unknown files count too. */
   readonly content: boolean;
+  /** Why the data cannot be quarantined, if it cannot. */
+  readonly moveBlocker?: string;
   readonly dir: { readonly dev: number; readonly ino: number } | undefined;
   readonly wal:
     | { readonly kind: 'none' }

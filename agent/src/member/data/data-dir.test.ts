@@ -11,6 +11,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
+  FileError,
   linuxAccounts,
   linuxFiles,
   type ServiceManager,
@@ -26,7 +27,9 @@ import { AgentStore } from '../../host/state/store.js';
 import { linuxSystemPorts } from '../../linux-host.js';
 import { quarantine, startEtcd } from '../service/start-etcd.js';
 import { permitAnyStart } from '../testing/fake-gate.js';
-import { claimDataDir, classifyDataDir, quarantineDataDir, readWal } from './data-dir.js';
+import { writeFile } from '../testing/fake-node.js';
+import { claimDataDir, classifyDataDir, readWal } from './data-dir.js';
+import { quarantineDataDir } from './quarantine-data.js';
 
 // These tests use the real file system. They do not involve etcd, so the service manager is a stub that counts calls.
 
@@ -118,6 +121,20 @@ describe('data directory classification', () => {
     expect(await classify()).toMatchObject({ kind: 'foreign' });
   });
 
+  it('does not count the snapshot directory as foreign', async () => {
+    mkdirSync(join(dataDir(), 'backups/etcd'), { recursive: true });
+    const kindWith = async (name: string) => {
+      const location = { dataDir: dataDir(), snapshots: { dir: join(dataDir(), name) } };
+      return (await classifyDataDir(linuxFiles, location, { record: undefined, spec: undefined })).kind;
+    };
+    expect(await Promise.all(['backups/etcd', '', 'backups2', '..'].map(kindWith))).toEqual([
+      'empty',
+      'empty',
+      'foreign',
+      'foreign',
+    ]);
+  });
+
   it('treats a regular file at the path as foreign', async () => {
     writeFileSync(dataDir(), '');
     expect(await classify()).toMatchObject({ kind: 'foreign' });
@@ -152,6 +169,7 @@ describe('data directory classification', () => {
 
 describe("claiming a data directory for the agent's member", () => {
   it('sets mode 0700 and is idempotent', async () => {
+    mkdirSync(dataDir(), 0o755);
     await claimDataDir(host, spec(), undefined);
     await claimDataDir(host, spec(), undefined);
     expect(await host.store.dataDirRecord()).toMatchObject({
@@ -212,19 +230,54 @@ describe('starting etcd', () => {
 });
 
 describe('quarantining a data directory', () => {
-  it('moves the claimed directory to a sibling and deletes nothing', async () => {
+  it('moves the data to a sibling and deletes nothing', async () => {
     await host.store.saveSpec(spec());
     await claimDataDir(host, spec(), undefined);
-    writeFileSync(join(dataDir(), 'something'), 'kept');
+    writeFile(join(dataDir(), 'member/snap/db'), 'kept');
     const { movedTo } = await quarantine(host, incarnationId);
-    expect(readFileSync(join(movedTo!, 'something'), 'utf8')).toBe('kept');
-    expect(readdirSync(dir)).not.toContain('data');
+    expect(readFileSync(join(movedTo!, 'member/snap/db'), 'utf8')).toBe('kept');
+    expect(readdirSync(dataDir())).toEqual([]);
+  });
+
+  it('leaves other files in place, and they do not keep the next member out', async () => {
+    await host.store.saveSpec(spec());
+    await claimDataDir(host, spec(), undefined);
+    for (const name of ['member/snap/db', 'backup/mine.db']) writeFile(join(dataDir(), name), 'kept');
+    const { movedTo } = await quarantine(host, incarnationId);
+    expect(readdirSync(movedTo!)).toEqual(['member']);
+    expect(readFileSync(join(dataDir(), 'backup/mine.db'), 'utf8')).toBe('kept');
+    await host.store.forgetMember();
+    expect(await classify()).toEqual({ kind: 'empty' });
+    mkdirSync(join(dataDir(), 'member'));
+    expect(await classify()).toMatchObject({ kind: 'foreign' });
+  });
+
+  it.each([
+    ['EXDEV', 1],
+    ['EIO', 0],
+  ])('after %s at the sibling, has %i quarantines inside the directory', async (code, count) => {
+    writeFile(join(dataDir(), 'member/snap/db'), 'kept');
+    const move: typeof linuxFiles.move = (from, to) =>
+      to.startsWith(`${dataDir()}/`)
+        ? linuxFiles.move(from, to)
+        : Promise.reject(new FileError('move', from, code, code));
+    const announced: string[] = [];
+    const result = await quarantineDataDir(
+      { ...host, files: { ...linuxFiles, move } },
+      dataDir(),
+      incarnationId,
+      async (to) => {
+        announced.push(to);
+      },
+    ).catch(() => undefined);
+    expect(readdirSync(dataDir()).filter((name) => name.startsWith('.quarantine-'))).toHaveLength(count);
+    expect(result).toBe(announced[1]);
   });
 
   it('is refused for data from another cluster bootstrap and for data that the agent never claimed', async () => {
     await host.store.saveSpec(spec());
     await claimDataDir(host, spec(), undefined);
-    writeFileSync(join(dataDir(), 'something'), 'kept');
+    writeFile(join(dataDir(), 'member/snap/db'), 'kept');
     await expect(quarantine(host, otherIncarnationId)).rejects.toMatchObject({
       kind: 'refused',
       message: expect.stringContaining(otherIncarnationId),
@@ -236,13 +289,13 @@ describe('quarantining a data directory', () => {
       kind: 'refused',
       message: expect.stringContaining(incarnationId),
     });
-    expect(readFileSync(join(dataDir(), 'something'), 'utf8')).toBe('kept');
+    expect(readFileSync(join(dataDir(), 'member/snap/db'), 'utf8')).toBe('kept');
   });
 
   it('prevents etcd from starting empty until the bootstrap is reset, even if the data was already gone', async () => {
     await host.store.saveSpec(spec());
     await claimDataDir(host, spec(), undefined);
-    writeFileSync(join(dataDir(), 'something'), 'kept');
+    writeFile(join(dataDir(), 'member/snap/db'), 'kept');
     await quarantine(host, incarnationId);
     const awaitsReset = { kind: 'refused', hint: expect.stringContaining('coordinator bootstrap --reset') };
     await expect(startEtcd(host, incarnationId, permitAnyStart)).rejects.toMatchObject(awaitsReset);
@@ -254,12 +307,12 @@ describe('quarantining a data directory', () => {
   it('resumes after a power failure', async () => {
     await host.store.saveSpec(spec());
     await claimDataDir(host, spec(), undefined);
-    writeFileSync(join(dataDir(), 'something'), 'kept');
+    writeFile(join(dataDir(), 'member/snap/db'), 'kept');
     const record = (await host.store.dataDirRecord())!;
     await host.store.saveDataDirRecord({ ...record, stage: 'retired' });
     expect(await classify()).toMatchObject({ kind: 'ours', bootstrapId: incarnationId });
     const { movedTo } = await quarantine(host, incarnationId);
-    expect(readFileSync(join(movedTo!, 'something'), 'utf8')).toBe('kept');
+    expect(readFileSync(join(movedTo!, 'member/snap/db'), 'utf8')).toBe('kept');
   });
 
   it('does nothing if the directory does not exist', async () => {

@@ -1,11 +1,17 @@
 /**
- * Functions that inspect, take ownership of and quarantine etcd's data directory. They never delete data, and they
+ * Functions that inspect and take ownership of etcd's data directory. They never delete data, and they
  * never write to a data directory that etcd-agent did not create.
  */
-import { basename, dirname, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { decodeLatin1, isWalSegment, readWalMetadata, walHeadBytes } from '@etcd-agent/etcd';
-import { FileError, type FileOwner, type FileStatus, type Files, ignoreErrors } from '@etcd-agent/platform';
-import { type DataDirView, Fault, type MemberSpec, type OperationView } from '@etcd-agent/protocol';
+import {
+  FileError,
+  type FileOwner,
+  type FileStatus,
+  type Files,
+  isWithinDirectory,
+} from '@etcd-agent/platform';
+import { type DataDirView, Fault, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { memoizeByText } from '../../host/memoize-by-text.js';
 import type { DataDirRecord } from '../../host/state/store.js';
@@ -21,32 +27,44 @@ export interface DataDirOwnership {
   readonly spec: MemberSpec | undefined;
 }
 
+interface DataDirLocation {
+  readonly dataDir: string;
+  readonly snapshots?: { readonly dir?: string | undefined } | undefined;
+}
+
+/** Marks a data directory in which other files existed alongside our member. It outlives the member's record. */
+const sharedMark = '.etcd-agent-shared';
+
 /**
  * Determines what the data directory contains and whether it belongs to this agent. Unexpected contents are reported in
  * the result and do not cause an exception.
  */
 export async function classifyDataDir(
   files: Files,
-  { dataDir }: { readonly dataDir: string },
+  { dataDir, snapshots }: DataDirLocation,
   { record, spec }: DataDirOwnership,
 ): Promise<DataDirView> {
   const status = await files.stat(dataDir);
   if (status.kind === 'missing') return { kind: 'missing' };
   if (status.kind === 'denied') return { kind: 'unknown', why: `no access (${status.code})` };
   if (status.kind !== 'directory') return { kind: 'foreign', why: 'it is not a directory' };
-  const content = (await files.list(dataDir)).filter(isDataEntry);
+  const { hasMember, unknown } = await listDataDir(files, {
+    dataDir,
+    snapshots: snapshots ?? spec?.snapshots,
+  });
   // A reboot can change the device number, but another disk can have the same inode number, so the contents decide.
-  const isSameDevice = record?.dev === status.dev || (content.length === 1 && content[0] === 'member');
+  const isSameDevice = record?.dev === status.dev || (hasMember && unknown.length === 0);
   const recorded = record?.path === dataDir && record.ino === status.ino && isSameDevice;
   const wal = await readWal(files, join(dataDir, 'member', 'wal')).catch(unknownFromError);
   if (wal.kind === 'unknown') return wal;
   if (wal.kind === 'present') return evaluateWal(wal, spec);
-  // Even without a WAL, the directory is ours if the agent set it up. The exception is a directory that is empty
-  // because its data was quarantined (stage `retired`), as happens when the data directory is a mount point.
-  if (recorded && (record.stage !== 'retired' || content.length > 0)) {
+  // Even without a WAL, the directory is ours if the agent set it up. The exception is a directory whose data
+  // was quarantined (stage `retired`).
+  if (recorded && (record.stage !== 'retired' || hasMember)) {
     return { kind: 'ours', bootstrapId: record.bootstrapId, wal };
   }
-  if (content.length === 0) return { kind: 'empty' };
+  const content = hasMember ? ['member', ...unknown] : unknown;
+  if (recorded || content.length === 0) return { kind: 'empty' };
   return {
     kind: 'foreign',
     why: `it contains ${content.slice(0, 5).join(', ')}, which this agent did not create`,
@@ -74,11 +92,28 @@ function evaluateWal(wal: Extract<WalView, { kind: 'present' }>, spec: MemberSpe
 }
 
 /**
- * Returns true if a directory entry counts as data. `lost+found` and the agent's own `.quarantine-*` and `.restore-*`
- * directories do not count.
+ * `unknown` lists the entries that suggest a wrong `dataDir`. They prevent only the first use of the directory, which
+ * would change its owner and mode.
  */
-export function isDataEntry(name: string): boolean {
-  return name !== 'lost+found' && !/^\.(quarantine|restore)-/.test(name);
+export async function listDataDir(
+  files: Files,
+  { dataDir, snapshots }: DataDirLocation,
+): Promise<{ hasMember: boolean; unknown: string[] }> {
+  const names = await files.list(dataDir);
+  const isShared = names.includes(sharedMark) || snapshots?.dir === dataDir;
+  const isExpected = (name: string): boolean =>
+    /^(member$|lost\+found$|\.(quarantine|restore|etcd-agent)-)/.test(name) ||
+    isWithinDirectory(snapshots?.dir ?? '', join(dataDir, name));
+  return {
+    hasMember: names.includes('member'),
+    unknown: isShared ? [] : names.filter((name) => !isExpected(name)),
+  };
+}
+
+/** Call this before the member leaves the directory, so that the files that stay do not keep the next member out. */
+export async function markIfShared(files: Files, dataDir: string): Promise<void> {
+  if ((await listDataDir(files, { dataDir })).unknown.length > 0)
+    await files.writeAtomic(join(dataDir, sharedMark), '', { mode: 0o644 });
 }
 
 /**
@@ -131,60 +166,6 @@ export async function recordDataDir(
     throw new Fault('failed', `data directory ${dataDir} is missing or is not a directory`);
   }
   await store.saveDataDirRecord({ path: dataDir, dev, ino, bootstrapId: spec.cluster.bootstrapId, stage });
-}
-
-/**
- * Moves the data directory to a sibling path on the same file system. If the directory is a mount point, its contents
- * are moved into a subdirectory instead. Returns the destination, or null if there was nothing to move. Calls
- * `beforeMove` with the destination so that the caller can record it in advance.
- */
-export function quarantineDataDir(
-  { files, clock }: Pick<AgentHost, 'files' | 'clock'>,
-  dataDir: string,
-  incarnationId: string,
-  beforeMove: (to: string) => Promise<void> = async () => {},
-): Promise<string | null> {
-  const mark = `${clock.now().toISOString().replace(/[:.]/g, '')}-${incarnationId.slice(0, 8)}`;
-  return moveToQuarantine(files, dataDir, mark, beforeMove);
-}
-
-/**
- * Returns the two possible locations for quarantined data: next to the data directory and inside it. `mark` is the
- * suffix of the directory name.
- */
-export function quarantinePaths(dataDir: string, mark: string): { sibling: string; inside: string } {
-  return {
-    sibling: join(dirname(dataDir), `${basename(dataDir)}.quarantine-${mark}`),
-    inside: join(dataDir, `.quarantine-${mark}`),
-  };
-}
-
-/**
- * Like `quarantineDataDir`, but uses `mark` as the suffix of the destination's name. If the move is interrupted, call
- * this function again to complete it.
- */
-export async function moveToQuarantine(
-  files: Files,
-  dataDir: string,
-  mark: string,
-  beforeMove: (to: string) => Promise<void> = async () => {},
-): Promise<string | null> {
-  const status = await files.stat(dataDir);
-  if (status.kind === 'missing') return null;
-  if (status.kind !== 'directory') throw new Fault('refused', `${dataDir} is not a directory`);
-  const content = (await files.list(dataDir)).filter(isDataEntry);
-  if (content.length === 0) return null;
-  const { sibling, inside } = quarantinePaths(dataDir, mark);
-  const parent = await files.stat(dirname(dataDir));
-  if (parent.kind === 'directory' && parent.dev === status.dev && !status.link) {
-    await beforeMove(sibling);
-    await files.move(dataDir, sibling);
-    return sibling;
-  }
-  await beforeMove(inside);
-  await files.makeDirectory(inside, { mode: 0o700 });
-  for (const name of content) await files.move(join(dataDir, name), join(inside, name));
-  return inside;
 }
 
 function foreignDataHint(dataDir: string): string {
@@ -241,25 +222,4 @@ function inspectionError(path: string, status: Exclude<FileStatus, { kind: 'miss
     default:
       return new FileError('inspect', path, 'ENOTDIR', 'it is not a directory');
   }
-}
-
-/**
- * Finds the etcd data that a given operation quarantined on this node. Returns its path, cluster ID and member ID, or
- * null if there is no such data.
- */
-export async function findQuarantine(
-  { files }: Pick<AgentHost, 'files'>,
-  { etcd: { dataDir } }: Pick<MemberSpec, 'etcd'>,
-  operation: string,
-): Promise<OperationView['quarantine']> {
-  const { sibling, inside } = quarantinePaths(dataDir, operation);
-  for (const path of [sibling, inside]) {
-    if ((await files.stat(path)).kind !== 'directory') continue;
-    // If there is no `member` subdirectory, the etcd data was either never moved here or has since been moved back.
-    if (!(await files.exists(join(path, 'member')))) continue;
-    const wal = await readWal(files, join(path, 'member', 'wal')).catch(ignoreErrors(FileError));
-    const ids = wal?.kind === 'present' ? wal : { clusterId: null, memberId: null };
-    return { path, clusterId: ids.clusterId, memberId: ids.memberId };
-  }
-  return null;
 }

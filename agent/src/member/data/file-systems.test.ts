@@ -2,8 +2,8 @@ import { renameSync, rmSync } from 'node:fs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { journal } from '../../heal/plan/testdata/observed-states.js';
 import { FakeNode, restoreHold } from '../testing/fake-node.js';
-import { quarantinePaths } from './data-dir.js';
 import { areDevicesRenamed, compareFileSystems, recordFileSystems } from './file-systems.js';
+import { quarantinePaths } from './quarantine-data.js';
 
 let node: FakeNode;
 beforeEach(async () => {

@@ -10,7 +10,8 @@ import { FileError, ignoreErrors, mayBeSameFileSystem } from '@etcd-agent/platfo
 import { Fault, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { StoredHealState } from '../../host/state/heal-store.js';
-import { quarantinePaths, readWal } from './data-dir.js';
+import { readWal } from './data-dir.js';
+import { quarantinePaths } from './quarantine-data.js';
 import { type MemberDirectories, modifiableWalParentDir, walPathOf } from './wal-links.js';
 
 /** Compares the file systems with the recorded ones. An unmounted `walDir` always counts as `other`. */

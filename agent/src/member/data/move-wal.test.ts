@@ -18,8 +18,9 @@ import { pruneQuarantines } from '../../heal/execute/quarantines.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { HealStore } from '../../host/state/heal-store.js';
 import { trackSyncs } from '../testing/track-syncs.js';
-import { moveToQuarantine, readWal } from './data-dir.js';
+import { readWal } from './data-dir.js';
 import { cleanUpWalMove, isWalMisplaced, moveWal } from './move-wal.js';
+import { moveToQuarantine } from './quarantine-data.js';
 import { etcdWalSetting, linkExistingWal, linkNewWal, walParentDirOf, walPathOf } from './wal-links.js';
 
 const segment = '0000000000000000-0000000000000000.wal';
@@ -97,7 +98,7 @@ test('one rename quarantines both the data directory and its separate WAL, and t
   const dir = scratch();
   await createMember(dir, 'disk');
   const directories = directoriesIn(dir, 'disk');
-  const aside = (await moveToQuarantine(losingPower(1), directories.dataDir, 'x'))!;
+  const aside = (await moveToQuarantine(losingPower(2), directories.dataDir, 'x'))!;
   await linkNewWal(host, directories, undefined);
   expect(await readWal(linuxFiles, walPathOf(directories.dataDir))).toEqual({ kind: 'none' });
   expect(readFileSync(join(walPathOf(aside), segment), 'utf8')).toBe('entries');
@@ -153,4 +154,15 @@ test('a move first rolls back an interrupted one, and leaves the WAL in place if
     'I/O error',
   );
   expect(readFileSync(join(wal, segment), 'utf8')).toBe('entries');
+});
+
+test("moving the WAL keeps an operator's file, which does not block the next move", async () => {
+  const dir = scratch();
+  await createMember(dir, undefined);
+  writeFileSync(join(dir, 'data/member/wal/notes.txt'), 'mine');
+  await moveWal(host, directoriesIn(dir, 'disk'), undefined);
+  await moveWal(host, directoriesIn(dir, undefined), undefined);
+  const kept = (await linuxFiles.list(join(dir, 'data/member'))).find((name) => name.startsWith('wal.kept-'));
+  expect(await linuxFiles.list(join(dir, 'data/member', kept!))).toEqual(['notes.txt']);
+  expect(readFileSync(join(dir, 'data/member/wal', segment), 'utf8')).toBe('entries');
 });

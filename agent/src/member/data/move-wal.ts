@@ -74,6 +74,9 @@ export async function cleanUpWalMove(files: Files, dataDir: string): Promise<voi
     // An interrupted rename of a symlink leaves both names, so this link can point to the live WAL.
     if (home !== undefined && home !== (await walParentDirOf(files, dataDir))) await files.removeTree(home);
     await files.removeTree(unused);
+    // An operator's files stay, but the next move needs the name.
+    const rest = await files.stat(unused);
+    if (rest.kind === 'directory') await files.move(unused, `${wal}.kept-${rest.ino}`);
   }
 }
 

@@ -28,7 +28,7 @@ let to: string;
 beforeEach(() => {
   home = mkdtempSync(join(tmpdir(), 'migrate-binaries-'));
   from = join(home, 'lib/etcd');
-  to = join(home, 'libexec/etcd');
+  to = join(home, 'libexec/etcd-agent/etcd');
   for (const [version, sha256] of Object.entries(checksums)) {
     mkdirSync(join(from, version), { recursive: true });
     writeFileSync(join(from, version, 'etcd'), version, { mode: 0o755 });
@@ -63,7 +63,7 @@ it('with SELinux enforcing, the active and previous etcd binaries are copied to 
 
 it('does nothing if SELinux is disabled', async () => {
   await migrate({ ...linuxFiles, readText: () => linuxFiles.readText(join(home, 'missing')) });
-  expect(existsSync(join(home, 'libexec'))).toBe(false);
+  expect(existsSync(join(home, 'libexec/etcd-agent'))).toBe(false);
 });
 
 it('repeating the migration of etcd binaries does not change the active version in the new directory', async () => {
@@ -77,13 +77,13 @@ it('repeating the migration of etcd binaries does not change the active version 
 it('keeps using the old directory if the active version cannot be copied', async () => {
   rmSync(join(from, '3.5.30/source.json'));
   await migrate(enforcing);
-  expect(await linuxFiles.list(join(home, 'libexec'))).toEqual([]);
+  expect(await linuxFiles.list(join(home, 'libexec/etcd-agent'))).toEqual([]);
 });
 
 it('never activates a partial copy, and resumes after a power failure before any write', async () => {
   let cutAt = 0;
   for (let interrupted = true; interrupted; cutAt++) {
-    rmSync(join(home, 'libexec'), { recursive: true, force: true });
+    rmSync(join(home, 'libexec/etcd-agent'), { recursive: true, force: true });
     let writes = 0;
     const powered = <T>(write: () => Promise<T>): Promise<T> =>
       writes++ >= cutAt ? Promise.reject(new Error('power failure')) : write();

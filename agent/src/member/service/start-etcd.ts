@@ -9,8 +9,9 @@ import { type AgentHost, etcdAccount } from '../../host/agent-host.js';
 import type { DataPermit, StartReason } from '../../host/plan/data-use.js';
 import { effectiveSpec } from '../config/effective-spec.js';
 import { installConf } from '../config/etcd-files.js';
-import { claimDataDir, classifyDataDir, quarantineDataDir, recordDataDir } from '../data/data-dir.js';
+import { claimDataDir, classifyDataDir, recordDataDir } from '../data/data-dir.js';
 import { recordFileSystems, requireWalDisk } from '../data/file-systems.js';
+import { quarantineDataDir } from '../data/quarantine-data.js';
 import { linkExistingWal, linkNewWal } from '../data/wal-links.js';
 import { immediateKillMs } from './stop-deadlines.js';
 

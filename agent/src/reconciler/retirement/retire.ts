@@ -14,7 +14,8 @@ import {
   retirementText,
 } from '../../host/state/retirement.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
-import { classifyDataDir, quarantineDataDir } from '../../member/data/data-dir.js';
+import { classifyDataDir } from '../../member/data/data-dir.js';
+import { quarantineDataDir } from '../../member/data/quarantine-data.js';
 import { gracefulStopMsMax } from '../../member/service/stop-deadlines.js';
 import { planReturn } from './plan/plan-retirement.js';
 

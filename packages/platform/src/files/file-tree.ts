@@ -1,11 +1,11 @@
 /**
- * Measures and removes directory trees. A tree may belong to the etcd user, who could replace a directory with a
+ * Inspects and removes directory trees. A tree may belong to the etcd user, who could replace a directory with a
  * symlink while root is removing the tree. To prevent this attack, each directory is opened with O_NOFOLLOW and its
  * entries are accessed through the file descriptor.
  */
 
 import { constants } from 'node:fs';
-import { lstat, open, readdir, realpath, rmdir, unlink } from 'node:fs/promises';
+import { access, lstat, open, readdir, realpath, rmdir, unlink } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import { errnoOf, FileError, missingAsUndefined } from './file-error.js';
 import { syncDirectory } from './fsync.js';
@@ -30,6 +30,27 @@ export async function usedBytes(path: string): Promise<number> {
     }
   }
   return total;
+}
+
+const writeBlockers: Readonly<Record<string, string>> = {
+  EROFS: 'is on a read-only file system',
+  EPERM: 'is immutable',
+  EACCES: 'is not writable',
+};
+
+export async function moveBlocker(path: string): Promise<string | undefined> {
+  const entry = await lstat(path).catch(missingAsUndefined);
+  if (entry === undefined) return undefined;
+  // Moving a directory also rewrites its `..` entry.
+  for (const directory of entry.isDirectory() ? [dirname(path), path] : [dirname(path)]) {
+    const why = await access(directory, constants.W_OK).catch(
+      (error: unknown) => writeBlockers[errnoOf(error)],
+    );
+    if (why !== undefined) return `${directory} ${why}`;
+  }
+  const location = join(await realpath(dirname(path)), basename(path));
+  const isMounted = (await readMounts()).some(({ mountPoint }) => mountPoint === location);
+  return isMounted ? `${path} is a mount point` : undefined;
 }
 
 /** See `Files.removeTree` for the guarantees. */

@@ -130,6 +130,8 @@ export interface Files {
    * systems, or with `EEXIST` if `to` exists. If a crash interrupts a file move, call this again to complete it.
    */
   move(from: string, to: string): Promise<void>;
+  /** Returns the reason if an existing entry cannot be moved out of its directory. Changes nothing. */
+  moveBlocker(path: string): Promise<string | undefined>;
   /**
    * Returns the disk space available to unprivileged users at `path`, in bytes. If the path does not exist, uses its
    * nearest existing ancestor.

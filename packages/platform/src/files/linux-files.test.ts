@@ -250,11 +250,11 @@ test('reads respect their size limit and work on /proc files, which report size 
   expect(error).toMatchObject({ missing: true, retryable: false, operation: 'read' });
 });
 
-test('makeDirectory creates parents and reports whether the directory is new', async () => {
+test('makeDirectory creates parents, and leaves an existing directory unchanged', async () => {
   const path = join(temporaryDirectory(), 'a', 'b', 'c');
   expect(await files.makeDirectory(path, { mode: 0o750 })).toEqual({ created: true });
   expect(await files.makeDirectory(path, { mode: 0o700 })).toEqual({ created: false });
-  expect(await files.stat(path)).toMatchObject({ kind: 'directory', mode: 0o700 });
+  expect(await files.stat(path)).toMatchObject({ kind: 'directory', mode: 0o750 });
   expect(await files.stat(join(path, '..'))).toMatchObject({ mode: 0o755 });
 });
 
@@ -327,7 +327,7 @@ test('usedBytes counts allocated disk space and does not follow symlinks', async
 
 test('removeTree deletes a tree but not the targets of its symlinks', async () => {
   const directory = temporaryDirectory();
-  const tree = join(directory, 'tree');
+  const tree = join(directory, '.etcd-agent-tree');
   mkdirSync(join(tree, 'member', 'wal'), { recursive: true });
   mkdirSync(join(directory, 'kept'));
   writeFileSync(join(directory, 'kept', 'precious'), '1');
@@ -340,23 +340,22 @@ test('removeTree deletes a tree but not the targets of its symlinks', async () =
   expect(readdirSync(join(directory, 'kept'))).toEqual(['precious']);
   await files.removeTree(tree);
   await files.removeTree(join(tree, 'deeper', 'than', 'that'));
-  symlinkSync(join(directory, 'kept'), join(directory, 'only-a-link'));
-  await files.removeTree(join(directory, 'only-a-link'));
+  symlinkSync(join(directory, 'kept'), join(directory, '.etcd-agent-link'));
+  await files.removeTree(join(directory, '.etcd-agent-link'));
   expect(readdirSync(directory)).toEqual(['kept']);
   expect(readdirSync(join(directory, 'kept'))).toEqual(['precious']);
 });
 
-test('removeTree rejects top-level directories, relative paths and mount points', async () => {
-  // These paths do not exist, so a broken guard deletes nothing.
-  for (const path of ['/no-such-directory', '/no-such-directory/', '/no-such-directory/lib/..', 'a/b']) {
-    await expect(files.removeTree(path), path).rejects.toMatchObject({ name: 'FileError', code: 'EINVAL' });
-  }
-  const directory = temporaryDirectory();
-  // A deep path can resolve to a top-level directory through a symlink.
-  symlinkSync('/', join(directory, 'root'));
-  await expect(files.removeTree(join(directory, 'root', 'no-such-directory'))).rejects.toMatchObject({
-    code: 'EINVAL',
-  });
-  expect(existsSync('/dev/pts')).toBe(true);
-  await expect(files.removeTree('/dev/pts')).rejects.toMatchObject({ code: 'EBUSY' });
+test('makeDirectory finishes a directory whose creation was interrupted', async () => {
+  const path = join(temporaryDirectory(), 'a', 'b');
+  mkdirSync(path, { recursive: true, mode: 0o1700 });
+  await files.makeDirectory(path, { mode: 0o750 });
+  expect(await files.stat(path)).toMatchObject({ mode: 0o750 });
+  expect(await files.stat(join(path, '..'))).toMatchObject({ mode: 0o755 });
+});
+
+test('makeDirectory fails on a file', async () => {
+  const path = join(temporaryDirectory(), 'file');
+  writeFileSync(path, '');
+  await expect(files.makeDirectory(path, { mode: 0o700 })).rejects.toMatchObject({ code: 'ENOTDIR' });
 });

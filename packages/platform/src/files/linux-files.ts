@@ -22,7 +22,7 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { textTail } from '../log/log-tail.js';
 import { asFileError, errnoOf, FileError, missingAsUndefined } from './file-error.js';
-import { removeIfEmpty, removeTree, usedBytes } from './file-tree.js';
+import { moveBlocker, removeIfEmpty, removeTree, usedBytes } from './file-tree.js';
 import type { AtomicWriteOptions, FileStatus, Files, WriteOptions } from './files.js';
 import { syncDirectory } from './fsync.js';
 import { measureFsync } from './fsync-latency.js';
@@ -103,6 +103,7 @@ export const linuxFiles: Files = {
   removeTree: (path) => asFileError('remove', path, () => removeTree(path)),
   removeIfEmpty: (path) => asFileError('remove', path, () => removeIfEmpty(path)),
   move,
+  moveBlocker: (path) => asFileError('access', path, () => moveBlocker(path)),
   usedBytes: (path) => asFileError('measure', path, () => usedBytes(path)),
   freeBytes: (path) =>
     asFileError('measure free space at', path, async () => {

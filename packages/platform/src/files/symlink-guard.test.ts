@@ -11,7 +11,7 @@ const etcd = { uid: 4321, gid: 4321 };
 const administratorUid = 1000;
 
 const changes: Record<string, (link: string) => Promise<unknown>> = {
-  'changing the owner and mode': (link) => files.makeDirectory(link, { mode: 0o700, owner: etcd }),
+  'changing the owner and mode': (link) => files.setAccess(link, { mode: 0o700, owner: etcd }),
   'creating directories': (link) => files.makeDirectory(`${link}/a/b`, { mode: 0o700 }),
   'changing the owner of a tree': (link) => chownAndSyncTree(`${link}/member`, etcd),
   writing: (link) => files.writeAtomic(`${link}/member/db`, 'replaced', { mode: 0o600 }),
@@ -20,6 +20,7 @@ const changes: Record<string, (link: string) => Promise<unknown>> = {
   'moving out': (link) => files.move(`${link}/member`, `${link}.moved`),
   'moving in': (link) => files.move(`${link}.staged`, `${link}/staged`),
   'deleting a file': (link) => files.remove(`${link}/member/db`),
+  'deleting an empty directory': (link) => files.removeIfEmpty(`${link}/member/snap`),
   'deleting a tree': (link) => files.removeTree(`${link}/member`),
 };
 
@@ -29,7 +30,7 @@ function layout(linkUid: number, targetUid: number): { link: string; target: str
   const target = `${directory}/target`;
   fs.mkdirSync(`${link}.staged`, { recursive: true });
   fs.chownSync(`${directory}/home`, etcd.uid, etcd.gid);
-  fs.mkdirSync(`${target}/member`, { recursive: true });
+  fs.mkdirSync(`${target}/member/snap`, { recursive: true });
   fs.writeFileSync(`${target}/member/db`, 'data');
   fs.chownSync(target, targetUid, 0);
   fs.symlinkSync('../target', link);

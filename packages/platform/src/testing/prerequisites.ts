@@ -17,3 +17,10 @@ export function needsSystemdAnalyze(): boolean {
   if (!isAvailable) test.skip(`not run here: systemd-analyze ${systemdVersionMin} or later is not installed`);
   return isAvailable;
 }
+
+/** Root in a container usually cannot mount. */
+export function needsMounts(): boolean {
+  const canMount = spawnSync('unshare', ['--mount', 'true']).status === 0;
+  if (!canMount) test.skip('not run here: the tests cannot mount');
+  return canMount;
+}

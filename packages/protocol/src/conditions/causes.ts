@@ -18,6 +18,7 @@ export const causeNeedsOperator = {
   service: true,
   files: true,
   journalRoom: true,
+  dataImmovable: true,
   quorum: true,
   slowQuorum: false,
   room: true,

@@ -13,7 +13,7 @@ export class HostReadCache {
 
   /**
    * The agent never acts on a light poll, because a full one confirms any problem first. A light poll can therefore call
-   * `stat` once per path, and reuse recent answers about mounts.
+   * `stat` once per path, reuse recent answers about mounts, and skip checks that only a repair needs.
    */
   forPoll(isLight: boolean): AgentHost {
     const { host } = this;
@@ -24,7 +24,10 @@ export class HostReadCache {
     }
     return {
       ...host,
-      files: withReadCache(withSingleStat(files), clock, this.reads),
+      files: {
+        ...withReadCache(withSingleStat(files), clock, this.reads),
+        moveBlocker: async () => undefined,
+      },
       machine: { ...machine, fileSystemOf: (path) => this.recentFileSystemOf(path) },
     };
   }

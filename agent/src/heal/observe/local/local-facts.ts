@@ -2,6 +2,7 @@
  * Inspects the local etcd service, data directory, configuration files, certificates and disk for the healing loop. The
  * checks are independent, and a failed check reports the reason in its result.
  */
+
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import {
@@ -22,8 +23,9 @@ import { memoizeByText } from '../../../host/memoize-by-text.js';
 import type { StoredHealState } from '../../../host/state/heal-store.js';
 import type { DataDirRecord } from '../../../host/state/store.js';
 import type { NodePems } from '../../../member/config/etcd-files.js';
-import { isDataEntry, readWal } from '../../../member/data/data-dir.js';
+import { listDataDir, readWal } from '../../../member/data/data-dir.js';
 import { compareFileSystems, unmountedWalDisk } from '../../../member/data/file-systems.js';
+import { quarantineBlocker } from '../../../member/data/quarantine-data.js';
 import { databasePath, readDatabase } from '../../../member/data/read-database.js';
 import { walFiles } from '../../../member/data/wal-files.js';
 import { summarizeService } from '../../../member/service/summarize-service.js';
@@ -42,7 +44,7 @@ const databaseChunkBytes = 4 * 1024 * 1024;
 
 export async function dataDirFacts(
   { files, machine }: Pick<AgentHost, 'files' | 'machine'>,
-  { etcd, cluster: { bootstrapId } }: MemberSpec,
+  { etcd, snapshots, cluster: { bootstrapId } }: MemberSpec,
   record: DataDirRecord | undefined,
   memory: StoredHealState,
   inRepair: boolean,
@@ -80,10 +82,13 @@ export async function dataDirFacts(
     if (status.kind !== 'directory')
       return { ...unobserved, kind: 'unknown', why: `${dataDir} is ${status.kind}`, ...disks };
     const wal = await readWal(files, join(dataDir, 'member', 'wal'));
+    const { hasMember, unknown } = await listDataDir(files, { dataDir, snapshots });
+    const moveBlocker = await quarantineBlocker(files, dataDir);
     return {
       kind: 'directory',
       why: '',
-      content: (await files.list(dataDir)).some(isDataEntry),
+      content: hasMember || (!initializedHere && record?.path !== dataDir && unknown.length > 0),
+      ...(moveBlocker && { moveBlocker }),
       dir: { dev: status.dev, ino: status.ino },
       wal:
         wal.kind === 'present'

@@ -162,6 +162,7 @@ export function repairStartGuards(observed: ObservedState, replacement: Replacem
   );
   const unmounted = observed.data.walDisk?.unmounted;
   if (unmounted !== undefined) guards.push(view('otherDisk', false, unmounted));
+  guards.push(...guardQuarantine(observed));
   if (cluster.kind === 'unknown') return [...guards, view('quorum', false, cluster.why)];
   return [
     ...guards,
@@ -171,6 +172,11 @@ export function repairStartGuards(observed: ObservedState, replacement: Replacem
     ...(cluster.members.some(({ id }) => id === oldId) ? [guardQuorumWithout(cluster, oldId)] : []),
     ...(alarmed ? [] : [guardMemberReAdd(observed, cluster, oldId)]),
   ];
+}
+
+/** A removed member cannot rejoin until its data has been moved aside. */
+export function guardQuarantine({ data }: ObservedState): GuardResult[] {
+  return data.moveBlocker === undefined ? [] : [view('dataImmovable', false, data.moveBlocker)];
 }
 
 /**

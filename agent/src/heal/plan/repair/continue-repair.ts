@@ -20,6 +20,7 @@ import {
   guardMemberReAdd,
   guardMode,
   guardPause,
+  guardQuarantine,
   guardQuorumWithout,
   type KnownClusterFacts,
   localMemberEntry,
@@ -129,6 +130,7 @@ function beforeRemoval(
     { guard: 'wanted', ok: localNode.removedBy === undefined, reason: localNode.removedBy ?? '' },
     guardAccess(observed),
     ...guardDns(observed),
+    ...guardQuarantine(observed),
     guardQuorumWithout(cluster, oldId),
     ...(journal.rule === 'rejoinHashDiffers' && hasCorruptAlarm(cluster)
       ? []

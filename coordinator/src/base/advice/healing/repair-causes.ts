@@ -77,6 +77,13 @@ export const repairCauseAdvice = {
     cause: 'files that etcd needs are missing, and the agent has no copy of them',
     next: reissueCertificates,
   },
+  dataImmovable: {
+    cause: 'the data cannot be moved aside, because it is read-only, immutable or a mount point',
+    next: (context) => [
+      `on ${context.node}: findmnt -T ${quotedDataDir(context)}/member   # must be rw, and mounted at or above the data directory`,
+      `on ${context.node}: lsattr -a ${quotedDataDir(context)}   # remove an i flag with chattr -i`,
+    ],
+  },
   journalRoom: {
     cause: "the disk that holds the agent's state directory is full",
     next: runOnNode('df -h /var/lib/etcd-agent'),

@@ -62,7 +62,7 @@ async function observeNodes(
       const { name } = nodeAddress;
       const found = await query(connections, nodeAddress, system.randomUUID());
       if (found.kind === 'silent') return { name, ...found };
-      const { dataDir, fileSystem, freeBytes } = found.view;
+      const { dataDir, fileSystem, freeBytes, moveBlocker } = found.view;
       const isKnown = dataDir.kind === 'foreign' && known.includes(dataDir.clusterId ?? '');
       const data =
         dataDir.kind === 'missing' || dataDir.kind === 'empty'
@@ -78,6 +78,7 @@ async function observeNodes(
         data,
         fileSystem,
         freeBytes,
+        moveBlocker,
         revision: revisions.get(name),
       };
     }),
@@ -100,7 +101,7 @@ export async function observeForUndo(
       const { name } = nodeAddress;
       const found = await query(connections, nodeAddress, of);
       if (found.kind === 'silent') return { name, ...found };
-      const { dataDir, quarantine, repairOf, fileSystem } = found.view;
+      const { dataDir, quarantine, repairOf, fileSystem, moveBlocker } = found.view;
       return {
         name,
         kind: 'linked',
@@ -113,7 +114,9 @@ export async function observeForUndo(
               ? (dataDir.clusterId ?? null)
               : null,
         repairing: repairOf === previous.bootstrapId,
+        dataDir: nodeAddress.dataDir,
         fileSystem,
+        moveBlocker,
         revision: revisions.get(name),
       };
     }),
@@ -180,5 +183,6 @@ const unconfigured = {
   quarantine: null,
   repairOf: null,
   fileSystem: 'neverSeen',
+  moveBlocker: undefined,
   freeBytes: Number.MAX_SAFE_INTEGER,
 } as const;

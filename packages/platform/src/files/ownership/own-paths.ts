@@ -7,12 +7,11 @@
 const workDirectories = [
   /\/\.etcd-agent-[^/]+(\/|$)/,
   /\/etcd-(rehearsal|scratch|temporary-\d+)-[0-9a-f]+(\/|$)/,
-  /\/(trial|incoming|log)(\/|$)/,
   // In the data directory.
   /\/\.restore-[^/]+(\/|$)/,
   /\/member\/(defrag|wal)\.tmp(\/|$)/,
   // In the directory of installed etcd versions.
-  /\/(incoming\/unpacked|etcd-agent\/etcd\.new)(\/|$)/,
+  /\/(incoming\/(unpacked|[0-9a-f]{64}\.part)|etcd-agent\/etcd\.new)(\/|$)/,
   // In the agent's state and runtime directories.
   /\/(adoption\/files|s3-home)(\/|$)/,
 ];

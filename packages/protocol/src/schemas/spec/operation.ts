@@ -88,5 +88,7 @@ export const operationViewSchema = z.strictObject({
   /** Whether the data directory is on the same file system as when it last contained etcd data. */
   fileSystem: z.enum(['same', 'other', 'neverSeen']),
   freeBytes: z.number(),
+  /** Present only if the data cannot be moved aside. */
+  moveBlocker: z.string().optional(),
 });
 export type OperationView = z.infer<typeof operationViewSchema>;

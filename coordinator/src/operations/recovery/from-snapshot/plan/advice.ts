@@ -40,3 +40,17 @@ export function nodeUnreachableAdvice({
 export function otherFileSystemAdvice({ node }: AdviceContext): Remedy {
   return { next: adviceStepTexts(adviceForSituation('otherDisk', { node })).join('\n') };
 }
+
+export function immovableDataRefusals({
+  name,
+  dataDir,
+  moveBlocker,
+}: {
+  readonly name: string;
+  readonly dataDir?: string;
+  readonly moveBlocker?: string | undefined;
+}): { what: string; next: string }[] {
+  if (moveBlocker === undefined) return [];
+  const advice = adviceForSituation('dataImmovable', { node: name, ...(dataDir && { dataDir }) });
+  return [{ what: `${name}: ${moveBlocker}`, next: adviceStepTexts(advice).join('\n') }];
+}

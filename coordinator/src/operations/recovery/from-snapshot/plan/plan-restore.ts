@@ -2,6 +2,7 @@
  * Plans a restore: checks the preconditions, then lists the steps and the expected data loss. The plan is printed
  * before the confirmation prompt.
  */
+
 import { quorum } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
@@ -9,7 +10,12 @@ import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
 import type { ExcludeNodeOption } from './advice.js';
-import { excludeNodeHint, nodeUnreachableAdvice, otherFileSystemAdvice } from './advice.js';
+import {
+  excludeNodeHint,
+  immovableDataRefusals,
+  nodeUnreachableAdvice,
+  otherFileSystemAdvice,
+} from './advice.js';
 import {
   countChangesSinceSnapshot,
   type RevisionHistory,
@@ -29,6 +35,7 @@ export type RestoreNodeFacts = { readonly name: string } & (
         | { readonly kind: 'none' | 'ours' }
         | { readonly kind: 'foreign' | 'unknown'; readonly why: string };
       readonly fileSystem: 'same' | 'other' | 'neverSeen';
+      readonly moveBlocker?: string | undefined;
       readonly freeBytes: number;
       /** The revision reported by etcd, or undefined if etcd does not respond. */
       readonly revision: string | undefined;
@@ -190,6 +197,7 @@ function refusalsOf(node: RestoreNodeFacts, { snapshot, leaveOut }: RestoreFacts
       what: `${name}: ${node.dataDir} is on a different file system than before; check for an unmounted volume`,
       ...otherFileSystemAdvice(blockingNode),
     });
+  reasons.push(...immovableDataRefusals(node));
   if (node.freeBytes < snapshot.bytes + restoreReserveBytes)
     reasons.push({
       what: `${name} has ${formatBytes(node.freeBytes)} free on the file system that contains ${node.dataDir}, but the restore needs ${formatBytes(snapshot.bytes + restoreReserveBytes)} in addition to the existing data`,

@@ -2,11 +2,12 @@
  * Plans how to undo a restore. A quorum of nodes must still have their pre-restore data. Nodes with an unfinished
  * repair do not count toward that quorum.
  */
+
 import { compareRaftPositions, quorum, type RaftPosition } from '@etcd-agent/etcd';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
-import { nodeUnreachableAdvice, otherFileSystemAdvice } from './advice.js';
+import { immovableDataRefusals, nodeUnreachableAdvice, otherFileSystemAdvice } from './advice.js';
 import { combineRefusals, type RestoreRefusal } from './plan-restore.js';
 
 /** A node's state before a restore is undone. For an unreachable node, the `why` message includes the node name. */
@@ -29,6 +30,8 @@ export type RestoreUndoNode = { readonly name: string } & (
        */
       readonly repairing: boolean;
       readonly fileSystem: 'same' | 'other' | 'neverSeen';
+      readonly dataDir?: string;
+      readonly moveBlocker?: string | undefined;
       /** The revision reported by etcd, or undefined if etcd does not respond. */
       readonly revision: string | undefined;
     }
@@ -105,6 +108,9 @@ export function planRestoreUndo(facts: RestoreUndoFacts): RestoreUndoDecision {
           }).next,
         },
       ];
+    // Data of the previous cluster that is still in place does not move.
+    if (node.moveBlocker !== undefined && node.data !== previous.clusterId)
+      return immovableDataRefusals(node);
     return node.fileSystem === 'other'
       ? [
           {
