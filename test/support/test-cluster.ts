@@ -62,8 +62,10 @@ export async function testCluster(options: TestClusterOptions = {}): Promise<Tes
   const names = options.names ?? Array.from({ length: options.nodes ?? 3 }, (_, index) => `etcd${index}`);
   const binaries = etcdBinaries(options.version ?? defaultEtcdVersion);
   const ports = await freePorts(names.length * 3);
-  const dir = createWorkspace('cluster');
-  const nodes = names.map((name, index) => {
+  const dir = createWorkspace('cluster', () => {
+    for (const node of nodes) node.foreignFiles.check();
+  });
+  const nodes: TestNode[] = names.map((name, index) => {
     const [agent, client, peer] = ports.slice(index * 3, index * 3 + 3) as [number, number, number];
     return new TestNode(dir, name, { agent, client, peer }, binaries.etcd, options.address);
   });
@@ -118,11 +120,14 @@ export class TestCluster {
   }
 
   /** Runs `coordinator --state <stateDir> ...args` until it exits. `options.stateDir` overrides the state directory. */
-  coordinator(
+  async coordinator(
     args: readonly string[],
     options: RunOptions & { stateDir?: string } = {},
   ): Promise<ProgramOutcome> {
-    return this.startCoordinator(args, options).ended;
+    const outcome = await this.startCoordinator(args, options).ended;
+    if (args[0] === 'bootstrap' && outcome.code === 0)
+      for (const node of this.nodes) node.plantForeignFiles();
+    return outcome;
   }
 
   /** Like `coordinator`, but returns the running process. */

@@ -1,9 +1,11 @@
 /** One host of a test cluster: its directory, its agent process, and the etcd process that the agent starts. */
+
 import { spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadAgentCore } from '@etcd-agent/agent';
 import { acceptsConnections, linuxFiles } from '@etcd-agent/platform';
+import { ForeignFiles } from './foreign-files.js';
 import { isRunning, kill, killAndWait, pidsWithDataDir } from './process-table.js';
 import { type ProgramOutcome, programPaths, type RunOptions, runProgram } from './programs.js';
 import { waitFor } from './wait.js';
@@ -26,6 +28,7 @@ export class TestNode {
   agentProgram: string = programPaths.agent;
   /** Overrides packages/protocol/src/timers.ts from the agent's next start. */
   timers = 'alarmPollMs=5000';
+  readonly foreignFiles = new ForeignFiles();
   private agent: number | undefined;
   private listensOn = '';
 
@@ -83,6 +86,11 @@ export class TestNode {
     writeFileSync(this.configFile, `${lines.join('\n')}\n`);
   }
 
+  plantForeignFiles(): void {
+    if (this.agentProgram === programPaths.agent)
+      this.foreignFiles.plantAroundMember(this.stateDir, this.confDir);
+  }
+
   async installJoinToken(text: string): Promise<void> {
     const { configSchema, agentPaths, AgentStore } = await loadAgentCore();
     const { stateDir, runDir } = this;
@@ -95,6 +103,7 @@ export class TestNode {
   async startAgent(env: Readonly<Record<string, string>> = {}): Promise<number> {
     if (this.agent !== undefined && isRunning(this.agent))
       throw new Error(`the agent of ${this.name} is already running`);
+    if (this.agentProgram !== programPaths.agent) this.foreignFiles.forget();
     const log = openSync(this.logFile, 'a', 0o600);
     try {
       const [command, ...first] = this.agentProgram.endsWith('.js')

@@ -7,25 +7,33 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { killProcessesUsingDir, killProcessesUsingDirSync } from './process-table.js';
 
-const workspaces = new Set<string>();
+const workspaces = new Map<string, (() => void) | undefined>();
 
-/** Creates a directory. ETCD_AGENT_TEST_KEEP=1 keeps it for inspection; its processes are still killed. */
-export function createWorkspace(prefix: string): string {
+/**
+ * Creates a directory. `check` runs before it is removed.
+ * ETCD_AGENT_TEST_KEEP=1 keeps it for inspection; its processes are still killed.
+ */
+export function createWorkspace(prefix: string, check?: () => void): string {
   const dir = realpathSync(mkdtempSync(join(tmpdir(), `etcd-agent-test-${prefix}-`)));
-  workspaces.add(dir);
+  workspaces.set(dir, check);
   return dir;
 }
 
 /** Kills the processes of `dir` and removes it. Throws if a process survives. */
 export async function closeWorkspace(dir: string): Promise<void> {
   await killProcessesUsingDir(dir);
+  const check = workspaces.get(dir);
   workspaces.delete(dir);
-  if (process.env.ETCD_AGENT_TEST_KEEP === undefined) rmSync(dir, { recursive: true, force: true });
+  try {
+    check?.();
+  } finally {
+    if (process.env.ETCD_AGENT_TEST_KEEP === undefined) rmSync(dir, { recursive: true, force: true });
+  }
 }
 
 /** Closes all remaining workspaces. Throws if a process survives. */
 export async function closeWorkspaces(): Promise<void> {
-  const outcomes = await Promise.allSettled([...workspaces].map(closeWorkspace));
+  const outcomes = await Promise.allSettled([...workspaces.keys()].map(closeWorkspace));
   const failed = outcomes.flatMap((outcome) =>
     outcome.status === 'rejected' ? [outcome.reason as Error] : [],
   );
@@ -45,5 +53,5 @@ process.once('SIGTERM', () => {
 });
 
 function killAll(): void {
-  for (const dir of workspaces) killProcessesUsingDirSync(dir);
+  for (const dir of workspaces.keys()) killProcessesUsingDirSync(dir);
 }

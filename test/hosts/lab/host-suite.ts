@@ -30,7 +30,9 @@ export async function hostSuite(
       broken = true;
       for (const host of lab.hosts) await printLogs(host);
     }
-    if (!broken) await Promise.all(lab.hosts.map(expectDependents));
+    if (broken) return;
+    await Promise.all(lab.hosts.map(expectDependents));
+    for (const host of lab.hosts) host.foreignFiles.check();
   });
   defineTests(lab);
 }

@@ -2,10 +2,12 @@
  * One host: a real systemd as PID 1 in its own namespaces, on a copy-on-write layer of the root file system. Like a
  * disk, the layer survives a power cycle.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { ForeignFiles } from '../../support/foreign-files.js';
 import { cgroupOf, whileFrozen } from './cgroups.js';
 import {
   type CommandOptions,
@@ -82,6 +84,7 @@ export class LabHost {
   address: string;
   /** Whether the units in dependents.ts were started, and the test has done nothing since that would stop them. */
   expectsDependents = false;
+  readonly foreignFiles = new ForeignFiles((path) => (this.isRunning ? this.runPath(path) : this.path(path)));
   private readonly home: string;
   private readonly disk: OverlayDisk;
   private running: Running | undefined;
@@ -140,6 +143,10 @@ export class LabHost {
     if (this.software.checkout === 'program')
       symlinkSync(`${checkoutInHost}/agent/bin/etcd-agent.js`, this.path('/usr/bin/etcd-agent'));
     this.prepare(this);
+  }
+
+  plantForeignFiles(): void {
+    this.foreignFiles.plantAroundMember('/var/lib/etcd-agent', '/etc/etcd');
   }
 
   /** Takes a point-in-time copy of the disk, for `restoreDisk` or a clone. */

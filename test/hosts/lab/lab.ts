@@ -159,7 +159,10 @@ export class Lab {
         ...options,
       },
     );
-    if (args[0] === 'bootstrap' && output.code === 0) await Promise.all(this.hosts.map(startDependents));
+    if (args[0] === 'bootstrap' && output.code === 0) {
+      for (const host of this.hosts) host.plantForeignFiles();
+      await Promise.all(this.hosts.map(startDependents));
+    }
     return output;
   }
 

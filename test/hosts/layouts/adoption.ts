@@ -47,6 +47,7 @@ export class AdoptionFixture {
 
   async start(layout: ClusterLayout): Promise<void> {
     this.cluster = await layout(this.lab);
+    for (const host of this.lab.hosts) host.foreignFiles.plant([...this.cluster.dataDirs, '/etc/etcd']);
     this.writer = new WriterProcess(this.cluster.application);
     this.original = await this.members();
   }

@@ -15,6 +15,7 @@ import {
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import type { TestContext } from 'vitest';
+import { isPlanted } from '../../support/foreign-files.js';
 import { kill, killAndWait, suspendAndWait, type TestNode } from '../../support/index.js';
 import type { TestCluster } from '../../support/test-cluster.js';
 
@@ -25,7 +26,8 @@ export function suspendEtcd(node: TestNode): Promise<void> {
 
 /** Empties the data directory. etcd either keeps running on its open files or is killed immediately afterwards. */
 export async function wipeDataDir(node: TestNode, etcd: 'running' | 'killed'): Promise<void> {
-  for (const name of readdirSync(node.dataDir)) removeAtomically(join(node.dataDir, name));
+  for (const name of readdirSync(node.dataDir))
+    if (!isPlanted(name)) removeAtomically(join(node.dataDir, name));
   if (etcd === 'killed') await node.killEtcd();
 }
 
@@ -143,7 +145,8 @@ export function copyLiveDataDir(node: TestNode): string {
 /** Replaces the contents of a powered-off host's data directory with `copy`. The directory itself is kept. */
 export function rollBackDataDir(node: TestNode, copy: string): void {
   for (const name of readdirSync(node.dataDir)) {
-    if (!name.startsWith('.quarantine-')) rmSync(join(node.dataDir, name), { recursive: true, force: true });
+    if (!name.startsWith('.quarantine-') && !isPlanted(name))
+      rmSync(join(node.dataDir, name), { recursive: true, force: true });
   }
   cpSync(copy, node.dataDir, { recursive: true, preserveTimestamps: true });
 }

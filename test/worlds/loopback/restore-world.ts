@@ -7,6 +7,7 @@ import {
   type EtcdVersion,
   type ProgramOutcome,
   type RunningProgram,
+  type TestCluster,
   type TestNode,
   waitFor,
 } from '../../support/index.js';
@@ -34,8 +35,11 @@ export class RestoreWorld {
   ) {}
 
   /** Starts a cluster, writes `keys`, saves a snapshot and then writes more keys. */
-  static async start(version: EtcdVersion, { keys = ['kept/a'], nodes = 3 } = {}): Promise<RestoreWorld> {
-    const healing = await HealingWorld.start({ version, nodes });
+  static async start(
+    version: EtcdVersion,
+    { keys = ['kept/a'], nodes = 3, arrange = (_: TestCluster) => {} } = {},
+  ): Promise<RestoreWorld> {
+    const healing = await HealingWorld.start({ version, nodes, arrange });
     const world = new RestoreWorld(healing, join(healing.cluster.dir, 'saved.db'));
     for (const key of keys) await world.put(key, 'of the snapshot');
     await world.put('changed', 'of the snapshot');
