@@ -3,7 +3,7 @@
  * coordinators and other agents.
  */
 
-import { agentMethods, closeCodes, type MemberSpec, serveRpc } from '@etcd-agent/protocol';
+import { agentMethods, type MemberSpec, serveRpc } from '@etcd-agent/protocol';
 import { Adoption } from './adopt/adoption.js';
 import { DamagedBackups } from './backup/damage/damaged-backups.js';
 import { Scrubber } from './backup/damage/scrubber.js';
@@ -19,7 +19,8 @@ import { runUploadJob } from './backup/uploads/job.js';
 import { Uploader } from './backup/uploads/uploader.js';
 import { CertificateWatch } from './certificates/certificate-watch.js';
 import { withoutPeerPins } from './certificates/current-certificate.js';
-import { awaitsCoordinatorTakeover, hasDifferentCa } from './certificates/replaced-coordinator.js';
+import { finishKeyReplacement } from './certificates/key-replacement.js';
+import { awaitsCoordinatorTakeover } from './certificates/replaced-coordinator.js';
 import { Preflight } from './checks/preflight/preflight.js';
 import { removeInterruptedRehearsals } from './checks/rehearsal/rehearsal-etcd.js';
 import type { AgentHost } from './host/agent-host.js';
@@ -84,17 +85,16 @@ export async function startAgent(
     await cleanUpWalMove(host.files, spec.etcd.dataDir).catch((error: unknown) =>
       log.warn({ err: error }, 'cannot clean up after an interrupted move of the WAL'),
     );
+  await finishKeyReplacement(host).catch((error: unknown) =>
+    log.warn({ err: error }, 'cannot finish an interrupted key replacement'),
+  );
   await migrateBinaries(host);
   await refreshUnit(host);
   const reconciler = await startReconciler(host, () => identity);
-  const callers = new Set<AuthenticatedCaller>();
   const listener = await openListener(host, identity, reconciler.mutex, {
     serve: (caller) => serve(caller),
     onRequest: (arrival, request, response) => metrics.handle(arrival, request, response),
     onEnrolled: (enrolled) => {
-      // A connection is authenticated only once, so a replaced coordinator could otherwise keep using it.
-      if (identity !== undefined && hasDifferentCa(identity, enrolled))
-        for (const { channel } of callers) channel.close(closeCodes.goingAway, 'enrolled with another CA');
       identity = enrolled;
       void store.spec().then((stored) => stored && trustPeersOf(stored));
     },
@@ -212,8 +212,6 @@ export async function startAgent(
 
   function serve(caller: AuthenticatedCaller): void {
     if (identity === undefined) return;
-    callers.add(caller);
-    caller.channel.onClose(() => callers.delete(caller));
     const self: AgentInfo = { node: identity.node, version, startedAt };
     const context: RpcCallContext = {
       host,
@@ -246,7 +244,7 @@ export async function startAgent(
       },
       onRenewed: (renewed) => {
         identity = renewed;
-        listener.showIdentity(renewed);
+        listener.showIdentity(renewed, caller.channel);
       },
       // Suspend the healing loop during bootstrap. It resumes when the coordinator disconnects or after 10 seconds,
       // whichever comes first.

@@ -177,6 +177,12 @@ describe(`password login with clientCertificates: ${mode}, on etcd ${version}`, 
     const items = async () => (await json('status')).hardening.map(({ id }: { id: string }) => id);
     expect(await items()).toContain('etcd.clientCertificates');
     expectExit(await run('certs', 'client', 'app', '--no-cn', '--out', path('unnamed')), 0);
+    const [name, password] = readFileSync(loginFile(), 'utf8').trim().split(':');
+    const logInWithCopy = () =>
+      gateway(cluster.nodes[0]!, 'auth/authenticate', { name, password }, 'unnamed');
+    const { token } = JSON.parse((await logInWithCopy()).text);
+    const readInSession = () => gateway(cluster.nodes[0]!, 'kv/range', { key: btoa('x') }, 'unnamed', token);
+    expect((await readInSession()).status).toBe(200);
     setMode('identify');
     await whileWriting('harden', 'unnamed', async () =>
       expectExit(await run('apply', '-f', cluster.topologyFile, '--yes'), 0, '--no-cn'),
@@ -185,6 +191,8 @@ describe(`password login with clientCertificates: ${mode}, on etcd ${version}`, 
     expect((await logIn(cluster.nodes[0]!)).status).toBe(0);
     expect((await cluster.etcdctl(['user', 'list'])).stdout).toBe('app\nroot\n');
     expect([loginFile(), ...agentLogins()].filter((file) => existsSync(file))).toEqual([]);
+    for (const attempt of [logInWithCopy, readInSession])
+      expect((await attempt()).status).toBeGreaterThanOrEqual(400);
     expect(await items()).toEqual([]);
   });
 

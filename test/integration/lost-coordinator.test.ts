@@ -16,6 +16,7 @@ import { eventLines, readPastRepairs } from '../worlds/loopback/agent-record.js'
 import { type EtcdCredentials, requestV2 } from '../worlds/loopback/etcd-access.js';
 import { powerOff, wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
+import { expectWithdrawn, nodeKeys } from '../worlds/loopback/key-copies.js';
 import { BackgroundWriter } from '../worlds/loopback/writer.js';
 
 let world: HealingWorld;
@@ -194,6 +195,21 @@ test('a new coordinator that takes over with adopt take and adopt finish keeps t
   const written = await writer.stop();
   expect(written.refusals.permissionDenied).toBeUndefined();
   await world.expectWritesKept(written);
+});
+
+test('revoking an adopted node withdraws the keys that the coordinator certified, and reports the kept certificate', async () => {
+  const { cluster } = world;
+  const [server, ...others] = nodeKeys(cluster.node('etcd0'));
+  const kept = await server!.read();
+  await expectWithdrawn(cluster, others, async () => {
+    expectExit(
+      await cluster.coordinator(['certs', 'revoke', 'node/etcd0', '--yes']),
+      3,
+      'before its adoption',
+    );
+    await cluster.must(['restart', '--yes'], { timeoutMs: 180_000 });
+  });
+  expect(await server!.read()).toEqual(kept);
 });
 
 function adopt(...words: string[]) {

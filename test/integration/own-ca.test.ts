@@ -20,6 +20,7 @@ import {
   issueClientCertificate,
   probeReadAccess,
 } from '../worlds/loopback/client-access.js';
+import { caKey, expectWithdrawn, nodeKeys } from '../worlds/loopback/key-copies.js';
 
 /** A company's PKI files: a root and an intermediate signing CA. */
 interface CorporatePki {
@@ -124,6 +125,12 @@ test('an intermediate CA issues the certificates, and clients that trust the roo
   const rotated = await target.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 });
   expectExit(rotated, 0);
   expect(rotated.stdout).toContain('rotated the CAs: peer, agent');
+  // A compromised intermediate is revoked, because its root stays trusted.
+  await expectWithdrawn(target, [caKey(target, 'client')], async () => {
+    target.writeTopology(stdout);
+    await target.must(['apply', '-f', target.topologyFile]);
+    await target.must(['certs', 'rotate-ca', 'etcd', '--stolen', '--yes'], { timeoutMs: 120_000 });
+  });
 });
 
 test('a signer program signs every certificate, and invalid output from it is rejected', async (context) => {
@@ -190,6 +197,13 @@ test('bootstrap writes CSRs to a directory and resumes after they are manually s
   await signAll();
   expectExit(await target.coordinator(['certs', 'renew']), 0);
   expect(readCertificate(serverOf(target)).dns).toContain('db0.example.org');
+  await expectWithdrawn(target, nodeKeys(target.nodes[0]!), async () => {
+    const revoke = ['certs', 'revoke', 'node/etcd0', '--yes'];
+    expectExit(await target.coordinator(revoke), 6, '2 certificate requests');
+    await signAll();
+    await target.must(revoke);
+    await target.must(['restart', '--yes']);
+  });
 });
 
 test('a running cluster rotates to a company CA and back, and its clients keep working', async (context) => {

@@ -126,6 +126,7 @@ test('a removed node loses access with every certificate it had, and can join ag
   await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
   expectExit(await cluster.bootstrap(), 0);
   expect(await accepting([...previous, ...ofNode(node)])).toEqual([0, 0, 0, 0, 0, 0, 3, 3, 3]);
+  expect(ofNode(node).filter(({ key }) => previous.some((each) => each.key === key))).toEqual([]);
   expect(movedDataDirs(node)).toHaveLength(1);
 });
 

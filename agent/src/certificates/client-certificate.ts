@@ -18,7 +18,8 @@ import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { readOptionalText } from '../host/read-optional-text.js';
 import { StateError } from '../host/state/state-file.js';
-import { ensureNodeKey, keyPath, readCertificateFile, readKey } from './stored-pems.js';
+import { offerKey } from './offered-keys.js';
+import { ensureNodeKey, generatedKeyFor, keyPath, readCertificateFile } from './stored-pems.js';
 
 export interface ClientCredentials {
   readonly ca: string;
@@ -40,8 +41,8 @@ type Host = Pick<AgentHost, 'files' | 'paths'>;
 const file = 'etcd-client.pem';
 
 /** Creates a CSR for the agent's etcd client certificate. The key is always P-256, because only the agent uses it. */
-export async function createAgentClientCsr(host: AgentHost): Promise<string> {
-  const key = await ensureNodeKey(host, 'etcd-client', { algo: 'ecdsa', size: 256 });
+export async function createAgentClientCsr(host: AgentHost, newKey = false): Promise<string> {
+  const key = await (newKey ? offerKey : ensureNodeKey)(host, 'etcd-client', { algo: 'ecdsa', size: 256 });
   return createCsr({ key, subject: { CN: 'root', names: [] } });
 }
 
@@ -56,7 +57,7 @@ export async function installAgentClientCertificate(
   if (client === undefined) return;
   const now = host.clock.now();
   const verdict = verifyChain({ leaf: client, authority: etcdCa, now, usage: 'client auth' });
-  const key = await readKey(host, 'etcd-client');
+  const key = await generatedKeyFor(host, 'etcd-client', client);
   if (!verdict.ok || key === undefined || !keyMatches(client, key))
     throw new Fault(
       'refused',
@@ -84,14 +85,15 @@ export async function credentialFiles(host: Host, credentials: ClientCredentials
 }
 
 async function tlsCredentials(host: Host): Promise<ClientCredentials | undefined> {
-  const [ca, cert, key] = await Promise.all([
+  const [ca, cert] = await Promise.all([
     readCertificateFile(host, 'etcd-root-ca.pem'),
     readCertificateFile(host, file),
-    readKey(host, 'etcd-client'),
   ]);
   if (ca === undefined) return undefined;
+  const key = await generatedKeyFor(host, 'etcd-client', cert);
   if (cert !== undefined && key !== undefined) return { ca, cert, key };
-  const [etcd, etcdKey] = await Promise.all([readCertificateFile(host, 'etcd.pem'), readKey(host, 'etcd')]);
+  const etcd = await readCertificateFile(host, 'etcd.pem');
+  const etcdKey = await generatedKeyFor(host, 'etcd', etcd);
   return etcd === undefined || etcdKey === undefined ? undefined : { ca, cert: etcd, key: etcdKey };
 }
 

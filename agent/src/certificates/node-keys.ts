@@ -1,12 +1,11 @@
 /**
  * Manages the private keys for etcd's server and peer certificates. The keys are generated and stored on this host, and
- * the coordinator issues the certificates. Existing keys are reused, so retries are idempotent.
+ * the coordinator issues the certificates. Existing keys are reused unless the coordinator asks for new ones.
  */
 import { join } from 'node:path';
 import {
   certificateSha256,
   createCsr,
-  type KeyRequest,
   keyMatches,
   readCertificate,
   splitCertificates,
@@ -28,7 +27,9 @@ import { backUpForeignPems, installPems, type NodePems } from '../member/config/
 import { extendRevocationLists } from '../member/config/revocation-files.js';
 import { adoptedKeyOf } from './adopted-keys.js';
 import { createAgentClientCsr, installAgentClientCertificate } from './client-certificate.js';
+import { beginKeyReplacement, finishKeyReplacement } from './key-replacement.js';
 import { loadedCaBundles, saveLoadedCaBundles } from './loaded-ca-bundles.js';
+import { offerKey } from './offered-keys.js';
 import { ensureNodeKey, keyForCertificate, readCertificateFile, readCompletePems } from './stored-pems.js';
 
 const purposes = ['etcd', 'peer'] as const;
@@ -37,11 +38,16 @@ type Purpose = (typeof purposes)[number];
 /** Returns CSRs for the node's keys. Any keys that are missing or of the wrong type are generated first, in parallel. */
 export async function requestCertificates(
   host: AgentHost,
-  { key, names }: RpcParams<AgentMethods, 'pki.request'>,
+  { key, names, newKeys }: RpcParams<AgentMethods, 'pki.request'>,
 ): Promise<RpcResult<AgentMethods, 'pki.request'>> {
+  // After a failed installation, a renewal must not return to the replaced keys.
+  await finishKeyReplacement(host);
+  const keyOf = newKeys ? offerKey : ensureNodeKey;
   const [client, etcd, peer] = await Promise.all([
-    createAgentClientCsr(host),
-    ...purposes.map((purpose) => requestFor(host, purpose, key, names?.[purpose])),
+    createAgentClientCsr(host, newKeys),
+    ...purposes.map(async (purpose) =>
+      requestFor(purpose, await keyOf(host, purpose, key), names?.[purpose]),
+    ),
   ]);
   const present = await readCertificateFile(host, 'peer.pem');
   const addresses = [...new Set(localAddresses().map(({ address }) => address))].slice(0, 256);
@@ -98,8 +104,7 @@ export async function installedCertificates(host: AgentHost): Promise<IssuedCert
 
 /** Validates the certificates, saves copies in the agent's state directory, and installs the certificates for etcd. */
 export async function installCertificates(host: AgentHost, issued: IssuedCertificates): Promise<void> {
-  await checkCertificates(host, issued);
-  await installAgentClientCertificate(host, issued);
+  await beginInstallation(host, issued);
   await saveLoadedCaBundles(host);
   // On the first installation, back up any existing PEM files, because the agent did not create them.
   if (!(await host.files.exists(join(host.paths.certificatesDir, 'etcd.pem')))) await backUpForeignPems(host);
@@ -111,11 +116,16 @@ export async function installCertificatesWithoutBackup(
   host: AgentHost,
   issued: IssuedCertificates,
 ): Promise<void> {
-  await checkCertificates(host, issued);
-  await installAgentClientCertificate(host, issued);
+  await beginInstallation(host, issued);
   await writeCertificates(host, issued);
   // etcd checks for revocation only if it starts with revocation lists.
   await extendRevocationLists(host, { etcd: [], peer: [] });
+}
+
+async function beginInstallation(host: AgentHost, issued: IssuedCertificates): Promise<void> {
+  await checkCertificates(host, issued);
+  await beginKeyReplacement(host, { etcd: issued.etcd, peer: issued.peer, 'etcd-client': issued.client });
+  await installAgentClientCertificate(host, issued);
 }
 
 async function writeCertificates(host: AgentHost, issued: IssuedCertificates): Promise<void> {
@@ -176,13 +186,11 @@ export function fingerprints(issued: IssuedCertificates): { etcdSha256: string; 
   return { etcdSha256: certificateSha256(issued.etcd), peerSha256: certificateSha256(issued.peer) };
 }
 
-async function requestFor(
-  host: AgentHost,
+function requestFor(
   purpose: Purpose,
-  keyRequest: KeyRequest,
+  key: string,
   named: NonNullable<RpcParams<AgentMethods, 'pki.request'>['names']>[Purpose] | undefined,
 ): Promise<string> {
-  const key = await ensureNodeKey(host, purpose, keyRequest);
   const unnamed = { subject: { CN: purpose === 'etcd' ? 'etcd' : 'etcd-peer', names: [] } };
   return createCsr({ key, ...(named ?? unnamed) });
 }

@@ -1,8 +1,15 @@
-/** Validates and renews the certificate that the agent presents to coordinators and peers. Renewal reuses the key. */
-import { keyMatches, readCertificate, verifyChain } from '@etcd-agent/pki';
+/** Validates and renews the certificate that the agent presents to coordinators and peers. */
+import { createCsr, keyMatches, readCertificate, verifyChain } from '@etcd-agent/pki';
 import { Fault, identityFromUris } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import type { StoredIdentity } from '../host/state/store.js';
+import { offeredKeyOf, offerKey, withdrawOffer } from './offered-keys.js';
+
+/** Returns a CSR for a key that `renewIdentity` accepts in place of the current one. */
+export async function requestNewIdentityKey(host: AgentHost, { node }: StoredIdentity): Promise<string> {
+  const key = await offerKey(host, 'agent', { algo: 'ecdsa', size: 256 });
+  return createCsr({ key, subject: { CN: node, names: [] } });
+}
 
 /** Returns the reason the agent cannot use this certificate, or undefined if the certificate is valid. */
 export function agentCertificateProblem({
@@ -31,7 +38,7 @@ export async function renewIdentity(
   identity: StoredIdentity,
   given: Pick<StoredIdentity, 'certificate' | 'agentCa'>,
 ): Promise<StoredIdentity> {
-  const renewed = { ...identity, ...given };
+  const renewed = { ...identity, ...given, key: offeredKeyOf(host, given.certificate) ?? identity.key };
   const now = host.clock.now();
   const keyOf = (pem: string) => readCertificate(pem).publicKeySha256;
   const isKnown =
@@ -41,6 +48,7 @@ export async function renewIdentity(
     ? agentCertificateProblem({ ...renewed, now })
     : 'the key of the new agent CA does not match the CA that this agent trusts';
   if (problem !== undefined) throw new Fault('refused', problem);
+  withdrawOffer(host, renewed.key);
   await host.store.saveIdentity(renewed);
   return renewed;
 }

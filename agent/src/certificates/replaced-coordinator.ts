@@ -66,7 +66,7 @@ export async function keepPreviousIdentity(host: AgentHost, next: StoredIdentity
   await host.files.writeAtomic(path, `${JSON.stringify(previous, null, 2)}\n`, { mode: 0o600 });
 }
 
-export function hasDifferentCa(one: StoredIdentity, other: StoredIdentity): boolean {
+function hasDifferentCa(one: StoredIdentity, other: StoredIdentity): boolean {
   return readCertificate(one.agentCa).publicKeySha256 !== readCertificate(other.agentCa).publicKeySha256;
 }
 

@@ -4,6 +4,7 @@ import {
   createCsr,
   generateKey,
   isCertificateFile,
+  isKeyPair,
   isLeafKey,
   type KeyRequest,
   readCertificateRequest,
@@ -13,11 +14,13 @@ import { memoizeByText } from '../host/memoize-by-text.js';
 import { readOptionalText } from '../host/read-optional-text.js';
 import type { NodePems } from '../member/config/etcd-files.js';
 import { adoptedKeyOf } from './adopted-keys.js';
+import { offeredKeyOf } from './offered-keys.js';
 
 type Host = Pick<AgentHost, 'files' | 'paths'>;
 
 /** `etcd` is the server key, `peer` is the peer key, and `etcd-client` is the agent's etcd client key. */
-export type KeyName = 'etcd' | 'peer' | 'etcd-client';
+export const keyNames = ['etcd', 'peer', 'etcd-client'] as const;
+export type KeyName = (typeof keyNames)[number];
 
 /** The agent's copies of etcd's certificates and keys. A field is undefined if its file is missing. */
 type StoredPems = { readonly [K in keyof NodePems]: string | undefined };
@@ -51,7 +54,21 @@ export async function keyForCertificate(
   purpose: 'etcd' | 'peer',
   certificate: string | undefined,
 ): Promise<string | undefined> {
-  return (await adoptedKeyOf(host, purpose, certificate)) ?? readKey(host, purpose);
+  return (await adoptedKeyOf(host, purpose, certificate)) ?? generatedKeyFor(host, purpose, certificate);
+}
+
+/** Returns the current key, unless the certificate is for a key that is about to replace it. */
+export async function generatedKeyFor(
+  host: Host,
+  name: KeyName,
+  certificate: string | undefined,
+): Promise<string | undefined> {
+  const current = await readKey(host, name);
+  if (certificate === undefined || isPair(JSON.stringify([certificate, current ?? '']))) return current;
+  const next = await readOptionalText(host.files, nextKeyPath(host, name));
+  if (next !== undefined && isKeyPair(certificate, next)) return next;
+  // The replacement may have finished since the first read.
+  return offeredKeyOf(host, certificate) ?? readKey(host, name);
 }
 
 /** Returns the existing key if it has the requested algorithm and size. Otherwise, generates a new key. */
@@ -74,6 +91,10 @@ export function keyPath(host: Host, name: KeyName): string {
   return join(host.paths.keysDir, `${name}-key.pem`);
 }
 
+export function nextKeyPath(host: Host, name: KeyName): string {
+  return join(host.paths.keysDir, `${name}-next-key.pem`);
+}
+
 /**
  * Reads a private key. Returns undefined if the file is missing or corrupt, in which case bootstrap generates a new
  * key.
@@ -89,5 +110,6 @@ export async function readCertificateFile(host: Host, name: string): Promise<str
   return text !== undefined && isCertificate(text) ? text : undefined;
 }
 
+const isPair = memoizeByText((json) => isKeyPair(...(JSON.parse(json) as [string, string])));
 const isKey = memoizeByText(isLeafKey);
 const isCertificate = memoizeByText(isCertificateFile);

@@ -181,6 +181,7 @@ test.each([
   'pki.revoke',
   'pki.import',
   'link.renew',
+  'link.request',
   'spec.apply',
   'spec.restore',
   'etcd.start',

@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { connect } from 'node:tls';
 import {
   createAuthority,
   createCsr,
@@ -104,6 +106,31 @@ it("after the agent's identity changes, the previous cluster and the previous CA
   await expect(dial(listener.port, coordinator)).rejects.toThrow('grants no role');
   listener.showIdentity({ ...own, agentCa: (await newAuthority('other')).certificate });
   await expect(dial(listener.port, coordinator)).rejects.toThrow('not issued');
+});
+
+it('a coordinator stays connected until its CA is dropped', async () => {
+  const listener = await listen();
+  const coordinator = await enrol('admin', undefined, 'coordinator');
+  const first = await dial(listener.port, coordinator);
+  const second = await dial(listener.port, coordinator);
+  const own = await enrol('etcd0');
+  const { certificate: next } = await newAuthority('next');
+  listener.showIdentity({ ...own, agentCa: next + own.agentCa });
+  expect(await request(first)).toBe('served');
+  listener.showIdentity({ ...own, agentCa: next });
+  expect(await request(second)).toBe(closeCodes.goingAway);
+});
+
+it('a TLS connection from before its CA was dropped cannot become a link', async () => {
+  const listener = await listen();
+  const { certificate: cert, key, agentCa: ca } = await enrol('admin', undefined, 'coordinator');
+  const socket = connect({ host: '127.0.0.1', port: listener.port, cert, key, ca });
+  await once(socket, 'secureConnect');
+  listener.showIdentity({ ...(await enrol('etcd0')), agentCa: (await newAuthority('next')).certificate });
+  socket.write(
+    `GET ${linkPaths.link} HTTP/1.1\r\nHost: a\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n`,
+  );
+  expect(await socket.toArray()).toEqual([]);
 });
 
 it('an enrolment takes effect for the next connection, and is reported to the agent', async () => {

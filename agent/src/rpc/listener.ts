@@ -2,7 +2,7 @@
  * Accepts RPC and enrolment connections. The caller's role is derived from its TLS certificate, and that role alone
  * determines which methods the caller may use. The agent never trusts a sender name supplied in a message.
  */
-import { certificatePem, createAuthority, readCertificate } from '@etcd-agent/pki';
+import { certificatePem, createAuthority, isIssuedBy, readCertificate } from '@etcd-agent/pki';
 import {
   type LinkAdmission,
   type LinkChannel,
@@ -51,8 +51,11 @@ export interface AgentListener {
    * member spec, and is undefined until this node has received one.
    */
   trustPeers(agents: readonly AgentSpecEntry[] | undefined): void;
-  /** Sets the TLS certificate and key that the agent uses for new connections. */
-  showIdentity(identity: StoredIdentity): void;
+  /**
+   * Sets the TLS certificate and key for new connections, and disconnects the callers whose CA is no longer trusted.
+   * `requester` stays connected, because it awaits a response.
+   */
+  showIdentity(identity: StoredIdentity, requester?: LinkChannel): void;
   close(): Promise<void>;
 }
 
@@ -74,6 +77,7 @@ export async function openListener(
   let peers: readonly AgentSpecEntry[] | undefined;
   let enrolments = 0;
   const connectedPeers = new Map<LinkChannel, Peer>();
+  const callerCertificates = new Map<LinkChannel, string>();
   const loggedRejections = new Map<string, number>();
 
   const server: LinkServer = await listenLink({
@@ -101,9 +105,12 @@ export async function openListener(
     close: () => server.close(),
   };
 
-  function showIdentity(shown: StoredIdentity): void {
+  function showIdentity(shown: StoredIdentity, requester?: LinkChannel): void {
     identity = shown;
     server.replaceIdentity(serverIdentityOf(shown));
+    for (const [channel, pem] of callerCertificates)
+      if (channel !== requester && !isIssuedBy(pem, shown.agentCa))
+        channel.close(closeCodes.goingAway, 'the agent CA was replaced');
   }
 
   function admitToLink(arrival: UpgradeRequest): LinkAdmission {
@@ -123,7 +130,8 @@ export async function openListener(
           : `the client certificate was not issued by this cluster's agent CA (${why})`,
       };
     }
-    const certificate = readCertificate(certificatePem(arrival.certificate));
+    const pem = certificatePem(arrival.certificate);
+    const certificate = readCertificate(pem);
     const claimed = identityFromUris(certificate.uris);
     const role = callerRole(claimed, identity.cluster);
     if (role === undefined || claimed === undefined) {
@@ -146,7 +154,11 @@ export async function openListener(
       subprotocol: subprotocols.link,
       serve: (channel) => {
         if (role === 'peer') connectedPeers.set(channel, peer);
-        channel.onClose(() => connectedPeers.delete(channel));
+        callerCertificates.set(channel, pem);
+        channel.onClose(() => {
+          connectedPeers.delete(channel);
+          callerCertificates.delete(channel);
+        });
         events.serve({ role, name: claimed.name, certificateSha256: certificate.fingerprint256, channel });
       },
     };

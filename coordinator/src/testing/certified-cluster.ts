@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Authority, certificateSha256, createAuthority, createCsr, generateKey } from '@etcd-agent/pki';
+import { type Authority, certificateSha256, createAuthority, generateKey } from '@etcd-agent/pki';
 import { systemClock } from '@etcd-agent/platform';
 import { onTestFinished, vi } from 'vitest';
 import { silentContext } from '../base/context.js';
@@ -29,7 +29,7 @@ import { readStateFiles } from '../store/state/state-files.js';
 import type { NodeAddress } from '../store/topology/node-addresses.js';
 import { clusterRecordOf } from './bootstrap-scenarios.js';
 import { fakeConnections } from './fake-agents.js';
-import { FakeNode, type NodePki } from './fake-node.js';
+import { FakeNode, type NodePki, newCsr } from './fake-node.js';
 import { threeNodeTopology } from './topologies.js';
 
 export const ecdsaKey = { algo: 'ecdsa', size: 256 } as const;
@@ -120,10 +120,6 @@ function skipSleeps(): void {
   vi.spyOn(systemClock, 'sleep').mockImplementation(async (ms) => {
     nowMs += Math.max(ms, 1_000);
   });
-}
-
-export async function newCsr(): Promise<string> {
-  return createCsr({ key: await generateKey(ecdsaKey), subject: { CN: 'test', names: [] } });
 }
 
 export function newTestCa(CN: string, now = new Date()): Promise<Authority> {

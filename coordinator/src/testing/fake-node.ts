@@ -1,5 +1,6 @@
 /** A node of `certifiedCluster`: an agent that stores what it receives, and the status of its member. */
 import { EtcdError, type EtcdErrorKind } from '@etcd-agent/etcd';
+import { createCsr, generateKey } from '@etcd-agent/pki';
 import {
   type AgentMethods,
   Fault,
@@ -28,6 +29,13 @@ type Handlers = {
 
 export const failingCall = (): Promise<never> => Promise.reject(new Fault('refused', 'injected failure'));
 
+export async function newCsr(): Promise<string> {
+  return createCsr({
+    key: await generateKey({ algo: 'ecdsa', size: 256 }),
+    subject: { CN: 'test', names: [] },
+  });
+}
+
 export class FakeNode {
   isAgentDown = false;
   /** Decides whether the member fails a request that presents this client certificate. */
@@ -46,7 +54,11 @@ export class FakeNode {
         pendingRestart: { settings: [], trust: true, program: false },
         ...this.observation,
       }),
-    'pki.request': () => this.initial.requests,
+    'pki.request': async ({ newKeys }) =>
+      newKeys
+        ? { etcd: await newCsr(), peer: await newCsr(), client: await newCsr() }
+        : this.initial.requests,
+    'link.request': async () => ({ request: await newCsr() }),
     'pki.installed': () => ({ certificates: this.certificates }),
     'pki.rehearse': () => ({ kind: 'served' }),
     'pki.replace': ({ certificates }) => {
@@ -78,6 +90,7 @@ export class FakeNode {
     this.certificates = initial.certificates;
     this.identity = initial.identity;
     this.link = fakeLink(address, this.handlers as Parameters<typeof fakeLink>[1]);
+    Object.defineProperty(this.link, 'certificate', { get: () => this.identity.certificate });
   }
 
   get hasNewCertificates(): boolean {

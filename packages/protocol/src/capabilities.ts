@@ -55,6 +55,8 @@ export const capabilityLevels = {
   /** Reviews snapshots on the host, and transfers them to other hosts. */
   hostTransfers: 12,
 
+  /** `link.request`, and `newKeys` in `pki.request`. */
+  keyReplacement: 13,
   /** `node.retire`. */
   retirement: 13,
   /** `snapshot.check` accepts `withWarnings`. */

@@ -97,6 +97,7 @@ describe("the agent's RPC methods", () => {
       'pki.caKey': 'coordinator',
       'pki.caKeyFiles': 'coordinator',
       'link.renew': 'coordinator',
+      'link.request': 'coordinator',
       'pki.revoked': 'coordinator',
       'pki.revoke': 'coordinator',
       'pki.revocations': 'coordinator',

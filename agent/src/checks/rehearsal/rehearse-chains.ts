@@ -15,7 +15,7 @@ import { hasLoadedCaExpired, loadedCaBundles } from '../../certificates/loaded-c
 import type { IssuedCertificates } from '../../certificates/node-keys.js';
 import { checkCertificates } from '../../certificates/node-keys.js';
 import type { KeyName } from '../../certificates/stored-pems.js';
-import { readKey } from '../../certificates/stored-pems.js';
+import { generatedKeyFor } from '../../certificates/stored-pems.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { binaryVersionAt } from '../../member/binary/etcd-binary.js';
 import type { RehearsalEtcd } from './rehearsal-etcd.js';
@@ -134,7 +134,7 @@ async function presentToEtcd(
 
 async function chainsOf(host: AgentHost, { etcd, peer, client }: IssuedCertificates): Promise<Chain[]> {
   const both = ['server', 'client'] as const;
-  const key = async (name: KeyName) => (await readKey(host, name)) ?? '';
+  const key = async (name: KeyName, cert: string) => (await generatedKeyFor(host, name, cert)) ?? '';
   const chains: Chain[] = [];
   // An adopted certificate is already in use, so it needs no test.
   for (const [name, authority, cert] of [
@@ -142,12 +142,12 @@ async function chainsOf(host: AgentHost, { etcd, peer, client }: IssuedCertifica
     ['peer', 'peer', peer],
   ] as const)
     if ((await adoptedKeyOf(host, authority, cert)) === undefined)
-      chains.push({ name, cert, key: await key(authority), authority, roles: both });
+      chains.push({ name, cert, key: await key(authority, cert), authority, roles: both });
   if (client !== undefined)
     chains.push({
       name: "agent's",
       cert: client,
-      key: await key('etcd-client'),
+      key: await key('etcd-client', client),
       authority: 'etcd',
       roles: ['client'],
     });

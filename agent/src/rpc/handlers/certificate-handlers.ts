@@ -4,6 +4,7 @@ import { handshakeError, mutualTlsRequestError, observeUntil } from '@etcd-agent
 import type { AgentMethods, Revocations, RpcHandlers } from '@etcd-agent/protocol';
 import { dropReplacedKeys } from '../../certificates/adopted-keys.js';
 import { clientCredentials, readLogin, storeLogin } from '../../certificates/client-certificate.js';
+import { finishKeyReplacement } from '../../certificates/key-replacement.js';
 import { hasLoadedCaExpired } from '../../certificates/loaded-ca-bundles.js';
 import {
   fingerprints,
@@ -11,6 +12,7 @@ import {
   installCertificates,
   installedCertificates,
 } from '../../certificates/node-keys.js';
+import { requestNewIdentityKey } from '../../certificates/renew-identity.js';
 import { readCompletePems } from '../../certificates/stored-pems.js';
 import { rehearseCertificateChains } from '../../checks/rehearsal/rehearse-chains.js';
 import type { AgentHost } from '../../host/agent-host.js';
@@ -37,6 +39,7 @@ type Methods = Pick<
   | 'pki.revocations'
   | 'pki.revoke'
   | 'pki.revoked'
+  | 'link.request'
   | 'login.set'
   | 'login.get'
 >;
@@ -67,6 +70,7 @@ export const certificateHandlers: RpcHandlers<Methods, RpcCallContext> = {
   'pki.install': (issued, context) =>
     context.reconciler.mutex.run(async () => {
       await install(context, issued);
+      await finishKeyReplacement(context.host);
       return fingerprints(issued);
     }),
 
@@ -81,6 +85,7 @@ export const certificateHandlers: RpcHandlers<Methods, RpcCallContext> = {
       await install(context, certificates);
       if (!worked) {
         await dropReplacedKeys(host, certificates);
+        await finishKeyReplacement(host);
         return { problem: null };
       }
       const limits = { clock, everyMs: 500, untilMs: clock.monotonicMs() + verifyMsMax };
@@ -98,6 +103,7 @@ export const certificateHandlers: RpcHandlers<Methods, RpcCallContext> = {
           `restored the previous certificates: ${problem}`,
         );
       }
+      await finishKeyReplacement(host);
       return { problem: problem ?? null };
     }),
 
@@ -105,6 +111,9 @@ export const certificateHandlers: RpcHandlers<Methods, RpcCallContext> = {
   'pki.revoke': revoke,
   'pki.revoked': async (lists, context) =>
     revoke(await readSignedRevocationLists(context.host, lists), context),
+
+  'link.request': (_params, { host, identity, reconciler: { mutex } }) =>
+    mutex.run(async () => ({ request: await requestNewIdentityKey(host, identity) })),
 
   'login.set': async ({ login }, { host }) => {
     await storeLogin(host, login);

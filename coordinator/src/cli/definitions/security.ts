@@ -48,20 +48,23 @@ export const securityCommands = {
     examples: ['certs list', 'certs list -o json'],
   }),
   'certs revoke': defineSubcommand({
-    summary: "revoke an application's certificates, or the operator's",
+    summary: 'revoke the certificates of an application, a node or the operator',
     options: {
       which: positionalArgument('[name|serial]'),
       operator: flagOption('--operator', "replace the operator's key and revoke its previous certificates"),
       dryRun: printSteps,
       yes: yesFlag,
     },
-    examples: ['certs revoke app', 'certs revoke --operator --dry-run'],
+    examples: ['certs revoke app', 'certs revoke node/etcd1 --dry-run'],
   }),
   'certs rotate-ca': defineSubcommand({
     summary: 'rotate the CAs with a rolling restart',
     options: {
       authorities: choiceArguments('[cas...]', 'the CAs to rotate (default: all)', ['etcd', 'peer', 'agent']),
-      stolen: flagOption('--stolen', 'drop the previous CAs immediately; use if a CA key is compromised'),
+      stolen: flagOption(
+        '--stolen',
+        "after a compromise: drop the previous CAs at once, and replace the nodes' keys",
+      ),
       finish: flagOption('--finish', 'drop the previous CAs, once no application needs them', {
         conflicts: ['stolen'],
       }),

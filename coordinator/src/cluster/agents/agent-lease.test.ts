@@ -1,4 +1,5 @@
 import { systemClock } from '@etcd-agent/platform';
+import { LinkError } from '@etcd-agent/protocol';
 import { afterEach, expect, it, vi } from 'vitest';
 import * as monitorModule from '../../store/ca/monitor.js';
 import { certifiedCluster } from '../../testing/certified-cluster.js';
@@ -100,4 +101,15 @@ it('hung and failed agents do not block the work, and an agent that returns gets
     return leased()[2];
   };
   expect(await settled(paused(work))).toBe(true);
+});
+
+it('a lease is released on a new connection if the agent has closed the first', async () => {
+  const { paused, leased, nodes } = await setUp();
+  const { handlers } = nodes[0];
+  const closeConnection = async () => {
+    handlers['maintenance.hold'] = vi
+      .fn(handlers['maintenance.hold'])
+      .mockRejectedValueOnce(new LinkError('closed', 'cannot reconnect'));
+  };
+  expect(await settled(paused(closeConnection).then(leased))).toEqual([false, false, false]);
 });

@@ -2,6 +2,7 @@
  * The leases that a command keeps on the agents: the change announcement and the maintenance hold. A lease expires unless
  * it is renewed, so it ends if the command is killed.
  */
+import { LinkError } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../base/context.js';
 import { system } from '../../base/system.js';
 import { operatorName } from '../../store/audit/operator.js';
@@ -59,13 +60,19 @@ class AgentLease {
     const { links } = await connectToAgents(this.cluster, [this.nodeAddress], false, 'once');
     const [link] = links;
     if (link === undefined) return;
+    let wasRenewed = false;
     try {
       while (!this.released.signal.aborted) {
         this.isBusy = await this.renew(link, { id, forMs: leaseMs });
+        wasRenewed = true;
         this.onRequestSettled();
         await this.sleep(this.isBusy ? busyPollMs : renewMs);
       }
       await this.renew(link, { id, forMs: 0 });
+    } catch (error) {
+      // The link redials with its original credentials, which a CA rotation invalidates.
+      if (!wasRenewed || !(error instanceof LinkError) || error.kind !== 'closed') throw error;
+      await this.renewUntilReleased();
     } finally {
       link.close();
     }

@@ -16,7 +16,7 @@ import { clockSkewFailureDetails } from './dial-error.js';
 import { type DialNodeOptions, dialNode, type NodeLink } from './dial-node.js';
 import { enrolNode } from './enrol-node.js';
 import { deleteJoinToken, readJoinToken } from './join-tokens.js';
-import { readNodeRecord, saveNodeRecord } from './node-records.js';
+import { acceptedAgentCertificates, readNodeRecord, saveNodeRecord } from './node-records.js';
 
 export interface NodeConnectOptions extends DialNodeOptions {
   readonly state: StateDir;
@@ -41,7 +41,8 @@ export async function connectToNode(
   ]);
   if (token === undefined || !options.mayEnrol) {
     if (node === undefined) throw notEnrolled(nodeAddress, token !== undefined);
-    return dialNode(nodeAddress, cluster, credentials, node.certificate, options);
+    const replacements = () => acceptedAgentCertificates(state, nodeAddress.name);
+    return dialNode(nodeAddress, cluster, credentials, node.certificate, { ...options, replacements });
   }
   // The token was used by an interrupted run, so the agent may already be enrolled. Try to connect before attempting
   // enrolment again.

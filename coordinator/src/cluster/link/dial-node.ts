@@ -53,6 +53,8 @@ export interface DialNodeOptions {
   readonly mayBeExpired?: boolean;
   /** Defaults to `persistent`. */
   readonly reconnect?: ReconnectPolicy;
+  /** Returns further certificates to accept. Called for each connection, because a command can replace the agent's key. */
+  readonly replacements?: () => Promise<readonly string[]>;
 }
 
 /** Identifies an agent by the hashes of its certificate and public key. */
@@ -68,9 +70,12 @@ export async function dialNode(
   cluster: string,
   credentials: LinkCredentials,
   current: string | Pin | undefined,
-  { mayBeExpired = false, reconnect = 'persistent' }: DialNodeOptions = {},
+  { mayBeExpired = false, reconnect = 'persistent', replacements }: DialNodeOptions = {},
 ): Promise<NodeLink> {
-  const dial = () => openConnection(nodeAddress, cluster, credentials, current, mayBeExpired);
+  const dial = async () => {
+    const pins = current === undefined ? undefined : [current, ...((await replacements?.()) ?? [])];
+    return openConnection(nodeAddress, cluster, credentials, pins, mayBeExpired);
+  };
   // An agent that is down from the start is reported at once, because many commands continue without it.
   const first = await dial().catch((error: unknown) => {
     if (isConnectionReset(error)) return dial();
@@ -95,7 +100,7 @@ async function openConnection(
   nodeAddress: NodeAddress,
   cluster: string,
   credentials: LinkCredentials,
-  current: string | Pin | undefined,
+  pins: readonly (string | Pin)[] | undefined,
   mayBeExpired: boolean,
 ): Promise<VerifiedConnection> {
   let shown = { certificate: '', certificateSha256: '' };
@@ -109,12 +114,12 @@ async function openConnection(
     trust: {
       kind: 'ca',
       ca: credentials.agentCa,
-      mayBeExpired: mayBeExpired && current !== undefined,
+      mayBeExpired: mayBeExpired && pins !== undefined,
       accept: (leaf) => {
         const pem = certificatePem(leaf);
         const certificate = readCertificate(pem);
         shown = { certificate: pem, certificateSha256: certificate.fingerprint256 };
-        return rejectionReason(certificate, nodeAddress, cluster, current);
+        return rejectionReason(certificate, nodeAddress, cluster, pins);
       },
     },
     limits: rpcLimits,
@@ -169,14 +174,14 @@ function rejectionReason(
   certificate: Certificate,
   nodeAddress: NodeAddress,
   cluster: string,
-  current: string | Pin | undefined,
+  pins: readonly (string | Pin)[] | undefined,
 ): string | undefined {
   const identity = identityFromUris(certificate.uris);
   if (identity === undefined || identity.cluster !== cluster)
     return 'its certificate does not identify a node in this cluster';
   if (identity.role !== 'agent' || identity.name !== nodeAddress.name)
     return `its certificate belongs to ${identity.role} ${identity.name}`;
-  if (current !== undefined && !matchesCertificatePin(certificate, current))
+  if (pins !== undefined && !pins.some((pin) => matchesCertificatePin(certificate, pin)))
     return "its certificate does not match the node's most recent enrolment";
   return undefined;
 }

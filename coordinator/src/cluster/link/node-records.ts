@@ -7,6 +7,11 @@ export function readNodeRecord(state: StateDir, name: string): Promise<NodeRecor
   return state.json(nodeRecordSchema, 'nodes', `${name}.json`);
 }
 
+export async function acceptedAgentCertificates(state: StateDir, name: string): Promise<string[]> {
+  const record = await readNodeRecord(state, name);
+  return [record?.certificate, record?.nextCertificate].filter((pem) => pem !== undefined);
+}
+
 export async function saveNodeRecord(state: StateDir, record: NodeRecord): Promise<void> {
   await state.makeDirectory('nodes');
   await state.writeJson(record, 'nodes', `${record.name}.json`);

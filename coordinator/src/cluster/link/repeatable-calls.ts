@@ -76,6 +76,7 @@ const rules: { readonly [M in keyof AgentMethods]: Rule<M> } = {
   'install.package': 'idempotent',
   'install.piece': 'idempotent',
   'link.renew': 'idempotent',
+  'link.request': 'idempotent',
   'load.reads': 'readOnly',
   'load.writes': 'readOnly',
   'login.get': 'readOnly',

@@ -33,6 +33,8 @@ export const nodeRecordSchema = z.strictObject({
   certificateSha256: sha256Schema,
   certificate: pemSchema,
   enrolledAt: instantSchema,
+  /** Set while the agent's key is being replaced. The agent may present either certificate. */
+  nextCertificate: pemSchema.optional(),
 });
 export type NodeRecord = z.infer<typeof nodeRecordSchema>;
 
@@ -165,6 +167,8 @@ export const rotationRecordSchema = z.strictObject({
     .optional(),
   /** Set if one of the CAs being replaced has a compromised key. */
   stolen: z.literal(true).optional(),
+  /** With `stolen`: the nodes whose keys have been replaced. */
+  rekeyed: z.array(nameSchema).optional(),
   /** Set if the rotation waits for `--finish` only so that monitor certificates can be replaced. */
   monitored: z.literal(true).optional(),
   /** Progress flags that version 2 of the state format used instead of `stage`. They still appear in `status -o json`. */

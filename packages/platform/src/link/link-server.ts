@@ -4,6 +4,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:https';
+import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { WebSocketServer } from 'ws';
@@ -97,6 +98,18 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
   const admitted = new WeakMap<IncomingMessage, string>();
   sockets.on('headers', (headers) => headers.push(dateHeader()));
 
+  // TLS verifies a client once, against the CA that was trusted when it connected.
+  let { trustedCa } = options.identity;
+  const verifiedAgainst = new Map<string, { readonly trustedCa: string | undefined }>();
+  server.on('connection', (socket: Socket) => {
+    const id = connectionId(socket);
+    const entry = { trustedCa };
+    verifiedAgainst.set(id, entry);
+    socket.once('close', () => {
+      if (verifiedAgainst.get(id) === entry) verifiedAgainst.delete(id);
+    });
+  });
+
   server.on('request', (request, response) => {
     if (
       options.onRequest?.(upgradeRequestOf(request, request.socket as TLSSocket), request, response) === true
@@ -109,6 +122,7 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
     socket.on('error', () => socket.destroy());
     // `close` misses a connection that is still in its TLS handshake, and would wait for as long as the peer keeps it.
     if (!server.listening) return void socket.destroy();
+    if (verifiedAgainst.get(connectionId(socket))?.trustedCa !== trustedCa) return void socket.destroy();
     const admission = options.admit(upgradeRequestOf(request, socket));
     if (admission.kind === 'refuse') {
       refuse(socket, admission.status, admission.reason);
@@ -140,7 +154,10 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
   const address = server.address();
   return {
     port: typeof address === 'object' && address !== null ? address.port : options.port,
-    replaceIdentity: (identity) => server.setSecureContext(contextOf(identity)),
+    replaceIdentity: (identity) => {
+      server.setSecureContext(contextOf(identity));
+      trustedCa = identity.trustedCa;
+    },
     close: () =>
       new Promise((resolve) => {
         for (const ws of sockets.clients) ws.terminate();
@@ -148,6 +165,11 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
         server.closeAllConnections();
       }),
   };
+}
+
+/** Node.js has no public link from a TLS socket to its TCP socket. */
+function connectionId({ localAddress, remoteAddress, remotePort }: Socket): string {
+  return `${localAddress} ${remoteAddress} ${remotePort}`;
 }
 
 function contextOf(identity: ServerIdentity) {

@@ -47,6 +47,11 @@ export const certificateMethods = defineMethods({
       key: keyRequest,
       /** Subjects and hosts to include in the CSRs. Some CAs copy these values from the CSR into the certificate. */
       names: z.strictObject({ etcd: namedSchema, peer: namedSchema }).optional(),
+      /**
+       * Returns CSRs for new keys, which replace the current keys when their certificates are installed. Until then,
+       * the agent keeps them in memory and repeats them.
+       */
+      newKeys: z.literal(true).optional(),
     }),
     result: z.strictObject({
       etcd: pemSchema,
@@ -127,9 +132,16 @@ export const certificateMethods = defineMethods({
     params: z.strictObject({}),
     result: z.strictObject({ paths: z.array(z.string()) }),
   },
+  /** Returns a CSR for a new agent key, which the agent keeps in memory until `link.renew` installs its certificate. */
+  'link.request': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.strictObject({ request: pemSchema }),
+  },
   /**
    * Installs a renewed agent certificate and its CA. The new CA must have the same key as the current CA or be
-   * cross-signed by it. Refused if the certificate does not match the agent's key or was not issued by the new CA.
+   * cross-signed by it. Refused unless the new CA issued the certificate for the agent's key or for that of
+   * `link.request`. Closes the other callers' connections if their CA is no longer trusted.
    */
   'link.renew': {
     roles: ['coordinator'],

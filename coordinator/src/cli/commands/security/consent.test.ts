@@ -4,6 +4,7 @@ import * as rotation from '../../../operations/security/ca-rotation/rotation-cha
 import * as renewal from '../../../operations/security/certificates/renew.js';
 import * as authentication from '../../../operations/security/clients/authentication.js';
 import * as revocation from '../../../operations/security/revoke/revoke-change.js';
+import * as nodeRevocation from '../../../operations/security/revoke/revoke-node-change.js';
 import { runningCluster } from '../../../testing/running-cluster.js';
 import { authDisableHandler, authEnableHandler } from './auth.js';
 import { certsRenewHandler, withCertificateRenewal } from './certs.js';
@@ -30,9 +31,18 @@ async function setUp() {
         return result;
       },
     }) as never;
-  const result = { missed: [] as object[], pending: [], certificates: [], authorities: [] };
+  const result = {
+    missed: [] as object[],
+    pending: [],
+    certificates: [],
+    authorities: [],
+    behind: [],
+    keptKeys: [] as string[],
+    keepsAccess: false,
+    warnings: [],
+  };
   function rotationChange(_: unknown, request: unknown) {
-    return change(request, []);
+    return change(request, result);
   }
   function renewalChange(_: unknown, request: unknown) {
     return change(request, result, false);
@@ -41,6 +51,7 @@ async function setUp() {
   vi.spyOn(revocation, 'revokeCertificatesChange').mockImplementation((_, request) =>
     change(request, result),
   );
+  vi.spyOn(nodeRevocation, 'revokeNodeChange').mockImplementation((_, node) => change({ node }, result));
   vi.spyOn(rotation, 'CaRotationChange').mockImplementation(rotationChange);
   vi.spyOn(renewal, 'RenewCertificatesChange').mockImplementation(renewalChange);
   return { context, executed, result };
@@ -58,6 +69,7 @@ it.each([
     { kind: 'application', which: 'app' },
   ],
   ['certs revoke --operator', certsRevokeHandler, { operator: true }, { kind: 'operator' }],
+  ['certs revoke node/n1', certsRevokeHandler, { which: 'node/n1', operator: false }, { node: 'n1' }],
   ['certs rotate-ca --stolen', rotateCaHandler, stolenCa, { action: 'rotate', ...stolenCa }],
   ['certs rotate-ca --finish', rotateCaHandler, { finish: true }, { action: 'finish' }],
   ['certs rotate-ca --abort', rotateCaHandler, { abort: true }, { action: 'abort' }],
@@ -93,6 +105,24 @@ it('certs revoke reports success only if every node enforces the revocation', as
     failure: new Failure({ exit: 'unreachable', what: 'timeout' }),
   });
   expect((await revoke()).exit).toBe('degraded');
+});
+
+it("neither remedy reports success while a node's previous keys work", async () => {
+  const { context, result } = await setUp();
+  const exits = async () => [
+    (await rotateCaHandler(context, { ...stolenCa, yes: true } as never)).exit,
+    (await certsRevokeHandler(context, { which: 'node/n1', operator: false, yes: true } as never)).exit,
+  ];
+  expect(await exits()).toEqual(['ok', 'ok']);
+  result.keptKeys.push('n1');
+  result.keepsAccess = true;
+  expect(await exits()).toEqual(['degraded', 'degraded']);
+  result.keepsAccess = false;
+  result.missed.push({
+    nodeAddress: { name: 'n2' },
+    failure: new Failure({ exit: 'unreachable', what: 'timeout' }),
+  });
+  expect(await exits()).toEqual(['degraded', 'degraded']);
 });
 
 it.each([true, false])(

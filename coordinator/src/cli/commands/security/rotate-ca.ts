@@ -28,7 +28,7 @@ export async function rotateCaHandler(
   const document = { kind: 'RotateCa', authorities, stages };
   if (outcome.kind === 'planned')
     return { document: { ...document, outcome: 'planned', steps }, table: formatNumberedSteps(steps), notes };
-  const behind = resultOfChange(outcome);
+  const { behind, keptKeys } = resultOfChange(outcome);
   const applications = behind.map(({ name }) => name);
   const monitors = (await currentMonitorCertificates(outcome.observed.maintenance.cluster.state)).filter(
     ({ isOnPreviousCa }) => isOnPreviousCa,
@@ -40,9 +40,22 @@ export async function rotateCaHandler(
       ...document,
       outcome: action === 'abort' ? 'aborted' : overlaps ? 'exchanged' : 'done',
       applications,
+      ...(record.stolen && { keptKeys }),
     },
-    table: `${verbs[action]} CAs: ${authorities.join(', ')}`,
+    table: `${verbs[action]} CAs: ${authorities.join(', ')}${keptKeys.length > 0 ? `; keys NOT replaced on ${keptKeys.join(', ')}` : ''}`,
+    exit: keptKeys.length > 0 ? 'degraded' : 'ok',
     notes: [
+      ...(keptKeys.length > 0
+        ? [
+            `warning: a copy of the keys of ${keptKeys.join(', ')} still grants access, because earlier releases cannot replace them`,
+            nextStep(
+              `upgrade etcd-agent there, then: ${[...keptKeys.map((node) => `${coordinator()} certs revoke node/${node}`), `${coordinator()} restart`].join('; ')}`,
+            ),
+          ]
+        : []),
+      ...(record.stolen && authorities.every((name) => name === 'agent')
+        ? [`the nodes keep their etcd keys; to replace them: ${coordinator()} certs revoke node/NODE`]
+        : []),
       ...(record.stolen && !authorities.includes('etcd')
         ? [
             'the etcd CA was not rotated; if it is compromised too, configure a new one in the topology and rotate again',

@@ -80,6 +80,6 @@ export async function issueTakeoverCertificates(
     throw toNodeFailure(link.nodeAddress, error);
   });
   const kept = { etcd: etcd?.chain, peer: peer?.chain };
-  const [issued] = await issueCertificatesForNodes(cluster, [link], { note: () => {} }, kept);
+  const [issued] = await issueCertificatesForNodes(cluster, [link], { note: () => {} }, { keep: kept });
   return issued!.certificates;
 }

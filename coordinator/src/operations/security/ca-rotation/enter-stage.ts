@@ -13,7 +13,12 @@ import { haveSameRoot, isOwnCa, readOwnCa } from '../../../store/ca/own-ca.js';
 import type { AuthorityName } from '../../../store/ca/plan/renewal.js';
 import type { RotationStage } from '../../../store/ca/plan/rotation-stages.js';
 import { rotatedAuthorities, withRotationStage } from '../../../store/ca/plan/rotation-stages.js';
-import { readStandbyCas, saveRotation, saveStandbyCas } from '../../../store/ca/rotation-record.js';
+import {
+  readRotation,
+  readStandbyCas,
+  saveRotation,
+  saveStandbyCas,
+} from '../../../store/ca/rotation-record.js';
 import type { SigningAuthority } from '../../../store/ca/signing-authority.js';
 import {
   caKeyId,
@@ -44,6 +49,8 @@ export async function enterRotationStage(
   for (const name of rotatedAuthorities(record)) {
     const current = await readAuthority(state, name, new Date(), true);
     const isPrevious = caKeyId(current.certificate) === record.former[name];
+    // The revocation must precede the restarts, which close the open connections.
+    if (stage === 'dropping' && !isPrevious) await revokeStolenIntermediate(state, name, record);
     if (stage === 'finishing') await dropInactiveAuthorities(state, name, record);
     else if (stage === 'aborting') {
       if (isPrevious) continue;
@@ -70,7 +77,8 @@ export async function enterRotationStage(
     }
   }
   await saveStandbyCas(state, standby);
-  await saveRotation(state, withRotationStage(record, stage));
+  const rekeyed = (await readRotation(state))?.rekeyed;
+  await saveRotation(state, { ...withRotationStage(record, stage), rekeyed });
 }
 
 /**
@@ -88,6 +96,15 @@ export async function reissueLocalCertificates(draft: Draft, newKeys: boolean): 
 export async function dropInactiveAuthorities(
   state: StateDraft,
   name: AuthorityName,
+  record: RotationRecord,
+): Promise<void> {
+  await revokeStolenIntermediate(state, name, record);
+  await saveAuthority(state, name, toStoredAuthority(await readAuthority(state, name, new Date())), '');
+}
+
+async function revokeStolenIntermediate(
+  state: StateDraft,
+  name: AuthorityName,
   { stolen, former }: RotationRecord,
 ): Promise<void> {
   const current = await readAuthority(state, name, new Date());
@@ -99,7 +116,6 @@ export async function dropInactiveAuthorities(
     haveSameRoot(previous + current.known, current.known)
   )
     await revokeCertificate(state, name, previous);
-  await saveAuthority(state, name, toStoredAuthority(current), '');
 }
 
 async function promote(

@@ -13,6 +13,7 @@ async function setUp() {
   vi.spyOn(runStageModule, 'prepareRotationStage').mockImplementation(async (_, stage) => ({
     draft: world.state.draft(),
     issued: [],
+    rekeying: [],
     warnings: [stage],
   }));
   const executeStage = vi
@@ -99,4 +100,15 @@ it.each<[string, string, (world: CertifiedCluster) => unknown]>([
   const world = await setUp();
   await arrange(world);
   await expect(world.outline(world.change)).rejects.toThrow(message);
+});
+
+it('after a compromise, reports every node that is not recorded as having new keys', async () => {
+  const { run, context, state, executeStage } = await setUp();
+  executeStage.mockImplementationOnce(({ record }) =>
+    state.writeJson({ ...record, rekeyed: ['n1'] }, 'ca', 'rotation.json'),
+  );
+  const { keptKeys } = await run(
+    new CaRotationChange(context, { action: 'rotate', authorities: [], stolen: true }),
+  );
+  expect(keptKeys).toEqual(['n0', 'n2']);
 });

@@ -1,5 +1,6 @@
 /** Implements `coordinator certs rotate-ca`, including `--finish` and `--abort`. */
 import { chainToRoot, isIssuedBy, readCertificate } from '@etcd-agent/pki';
+import { hasCapability } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
@@ -62,8 +63,14 @@ const actions = {
   abort: loggedActions.rotateCaAbort,
 };
 
-/** Runs a CA rotation. Its result lists the applications that need new certificate files. */
-export class CaRotationChange implements Change<Observed, CaRotationPlan, readonly IssuedCertificate[]> {
+interface Rotated {
+  /** The applications that need new certificate files. */
+  readonly behind: readonly IssuedCertificate[];
+  /** The nodes whose keys `--stolen` did not replace. */
+  readonly keptKeys: readonly string[];
+}
+
+export class CaRotationChange implements Change<Observed, CaRotationPlan, Rotated> {
   readonly action: string;
   readonly interruptsMembers = true;
   readonly excludesMaintenance = true;
@@ -141,15 +148,21 @@ export class CaRotationChange implements Change<Observed, CaRotationPlan, readon
 
   async rehearse(
     { record, stages }: CaRotationPlan,
-    { maintenance: { cluster }, connections, connected, monitors }: Observed,
+    { maintenance: { cluster }, connections, connected, monitors, restarts }: Observed,
   ): Promise<string[]> {
     this.rehearsed = await prepareRotationStage(
       { context: this.context, cluster, connections, record },
       stages[0]!,
     );
     const showsClients = this.request.action !== 'rotate' && connected.length > 0;
+    const older = [...restarts.levels].filter(
+      ([, level]) => record.stolen && !hasCapability(level, 'keyReplacement'),
+    );
     return [
       ...this.rehearsed.warnings,
+      ...older.map(
+        ([node]) => `warning: ${node} will keep its keys unless etcd-agent is upgraded there first`,
+      ),
       ...rejectedMonitorCertificates({ record, stages }, monitors).map(
         ({ label }) =>
           `warning: the agents will reject ${label} until you export again and copy the files; silence the alert EtcdClusterUnreachable first`,
@@ -162,8 +175,11 @@ export class CaRotationChange implements Change<Observed, CaRotationPlan, readon
     { record, stages }: CaRotationPlan,
     { maintenance: { cluster, nodeAddresses } }: Observed,
     operation: AuditedSteps,
-  ): Promise<readonly IssuedCertificate[]> {
+  ): Promise<Rotated> {
+    let rekeyed: readonly string[] = [];
     for (const stage of stages) {
+      // The last stage deletes the record.
+      rekeyed = (await readRotation(cluster.state))?.rekeyed ?? [];
       const run = async (connections: AgentConnections) => {
         if (connections.failures.length > 0) throw combineNodeFailures(connections.failures);
         const parts = { context: this.context, cluster, connections, record };
@@ -179,7 +195,19 @@ export class CaRotationChange implements Change<Observed, CaRotationPlan, readon
         throw await withRollbackAdvice(error, cluster);
       });
     }
-    if (record.former.etcd === undefined) return [];
+    return {
+      behind: record.former.etcd === undefined ? [] : await this.applicationsBehind(cluster),
+      keptKeys: nodeAddresses
+        .map(({ name }) => name)
+        .filter((name) => record.stolen && !rekeyed.includes(name)),
+    };
+  }
+
+  audit({ keptKeys }: Rotated) {
+    return { after: keptKeys.length > 0 ? { keptKeys } : {} };
+  }
+
+  private async applicationsBehind(cluster: Cluster): Promise<readonly IssuedCertificate[]> {
     const now = new Date();
     const { certificate: signing, known } = await readAuthority(cluster.state, 'etcd', now);
     // After a rotation is aborted, also report the certificates issued by the discarded new CA. They should be replaced

@@ -9,6 +9,7 @@ import { readRotation, readStandbyCas } from '../../../store/ca/rotation-record.
 import { certifiedCluster, unauditedSteps } from '../../../testing/certified-cluster.js';
 import { fakeConnections } from '../../../testing/fake-agents.js';
 import { failingCall } from '../../../testing/fake-node.js';
+import * as checkRestartsModule from '../../rolling/plan/check-restarts.js';
 import * as restartMembersModule from '../../rolling/restart-members.js';
 import * as rehearseChainsModule from '../certificates/rehearse-chains.js';
 import * as rehearseLocallyModule from '../certificates/rehearse-locally.js';
@@ -90,7 +91,8 @@ it('after a compromise, the members trust the new CA before it signs, and are ne
   await runStage('issuing');
   expect(isIssuedBy(node.certificates.peer, splitCertificates(trustAtRestart[0]!)[1]!)).toBe(true);
   expect(splitCertificates(node.certificates.peer)).toHaveLength(1);
-  expect(node.revoked.etcd).toEqual(serialsOf(operator.cert));
+  const { etcd, peer, client } = node.initial.certificates;
+  expect(node.revoked.etcd).toEqual(serialsOf(operator.cert + etcd + peer + client));
 });
 
 it('a new agent CA voids join tokens, and a stage that one agent failed resumes with the same keys', async () => {
@@ -160,4 +162,37 @@ it('a resumed stage does not restart a member that has loaded the CAs', async ()
   node.observation = { pendingRestart: { settings: [], trust: false, program: false } };
   await runStage('restarting');
   expect(trustAtRestart).toEqual([]);
+});
+
+it("after a compromise, a node's keys are replaced once, and the stage fails until the node has the revocations", async () => {
+  const { runStage, node } = await setUp(['peer'], true);
+  node.handlers['pki.revoke'] = vi.fn(node.handlers['pki.revoke']).mockImplementationOnce(failingCall);
+  await expect(runStage('issuing')).rejects.toThrow('injected');
+  const { certificates } = node;
+  await runStage('issuing');
+  expect(node.certificates).toEqual(certificates);
+});
+
+it('after a compromise, a node with an older agent is neither revoked nor recorded as having new keys', async () => {
+  const { runStage, node, state } = await setUp(['peer'], true);
+  node.handlers['agent.level'] = () => ({ level: 12 });
+  await runStage('issuing');
+  expect((await readRotation(state))!.rekeyed).toBeUndefined();
+  expect(node.revoked.peer).not.toContain(serialsOf(node.initial.certificates.peer)[0]);
+});
+
+it('after a compromise, the members restart even if their trusted roots are unchanged', async () => {
+  const { runStage, node, state, record, trustAtRestart } = await setUp(['peer'], true);
+  await state.writeJson({ ...record, unwanted: ['n1', 'n2'] }, 'bootstrap.json');
+  node.observation = { pendingRestart: { settings: [], trust: false, program: false } };
+  vi.spyOn(checkRestartsModule, 'checkRestartSafety').mockReturnValue([]);
+  await runStage('dropping');
+  expect(trustAtRestart).toHaveLength(1);
+});
+
+it('after a compromise, the certificates of a removed member are revoked too', async () => {
+  const { runStage, node, nodes, state, record } = await setUp(['peer'], true);
+  await state.writeJson({ ...record, unwanted: ['n2'] }, 'bootstrap.json');
+  await runStage('issuing');
+  expect(node.revoked.etcd).toContain(serialsOf(nodes[2].certificates.etcd)[0]);
 });

@@ -6,7 +6,7 @@ import type { PhaseReporter } from '../../../base/progress.js';
 import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
 import { failedAgentNotes } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
-import { combineNodeFailures } from '../../../cluster/link/connect.js';
+import { combineNodeFailures, runOnAllAgents } from '../../../cluster/link/connect.js';
 import { requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { MaintenanceContext } from '../../../cluster/record/open-maintenance.js';
@@ -15,7 +15,7 @@ import { syncRevocations } from '../../../cluster/revocation/revocation.js';
 import { publishSpecsToAll } from '../../../cluster/specs/publish-specs.js';
 import type { RotationStage } from '../../../store/ca/plan/rotation-stages.js';
 import { rotatedAuthorities } from '../../../store/ca/plan/rotation-stages.js';
-import { clearRotation, readRotation } from '../../../store/ca/rotation-record.js';
+import { clearRotation, readRotation, saveRotation } from '../../../store/ca/rotation-record.js';
 import type { RotationRecord } from '../../../store/state/records.js';
 import type { StateDraft } from '../../../store/state/state-dir.js';
 import type { Topology } from '../../../store/topology/read.js';
@@ -26,7 +26,9 @@ import { restartMembers } from '../../rolling/restart-members.js';
 import type { AuditedSteps } from '../../runner/change.js';
 import { installCertificatesSequentially } from '../certificates/install-certificates.js';
 import {
+  canReplaceKeys,
   type IssuedNodeCertificates,
+  issueCertificatesForNodes,
   issueMissingCertificates,
   settleCertificateRequests,
 } from '../certificates/issue-node-certificates.js';
@@ -38,7 +40,8 @@ import {
   findChainVerificationError,
   userSuppliedCaProblems,
 } from '../certificates/rehearse-locally.js';
-import { renewAgentCertificates } from '../certificates/renew-nodes.js';
+import { renewAgentCertificates, restrictToNodes } from '../certificates/renew-nodes.js';
+import { replaceAgentKey, revokeReplacedKeys } from '../certificates/replace-keys.js';
 import { dropInactiveAuthorities, enterRotationStage, reissueLocalCertificates } from './enter-stage.js';
 import { cannotCrossSignAdvice, stageRestartsMembers } from './plan/plan-rotation.js';
 
@@ -52,6 +55,8 @@ export interface RotationStageContext {
 export interface PreparedRotationStage {
   readonly draft: StateDraft;
   readonly issued: readonly IssuedNodeCertificates[];
+  /** The nodes that get new keys in this stage. */
+  readonly rekeying: readonly string[];
   readonly warnings: readonly string[];
 }
 
@@ -102,7 +107,12 @@ export async function executeRotationStage(
   await operation.step(stage, async () => {
     await prepared.draft.commit();
     if (stage === 'overlapping') return;
-    await distribute(stageContext, prepared.issued, stage !== 'trusting' && stage !== 'restarting');
+    await distribute(
+      stageContext,
+      prepared.issued,
+      stage !== 'trusting' && stage !== 'restarting',
+      prepared.rekeying,
+    );
     if (stage === 'aborting') await dropAbandoned(stageContext);
     if (stage === 'aborting' || stage === 'finishing') {
       const draft = cluster.state.draft();
@@ -112,7 +122,7 @@ export async function executeRotationStage(
     // Revoke the cross-certificates now that no node presents them.
     if (stage === 'aborting') await distribute(stageContext, [], false);
   });
-  if (stageRestartsMembers(record, stage)) await restartForTrust(stageContext, operation);
+  if (stageRestartsMembers(record, stage)) await restartForTrust(stageContext, stage, operation);
 }
 
 export async function observeForRotation(
@@ -139,22 +149,39 @@ async function draftStage(
   const isResumed = (await readRotation(cluster.state))?.stage === stage;
   const next = { ...cluster, state: cluster.state.draft() };
   await enterRotationStage(next, record, stage);
+  // The `trusting` stage has no new keys, because the compromised CA would certify them.
+  const rekeying = record.stolen && stage === 'issuing' ? await nodesToRekey(stageContext) : [];
   // Request all certificates at once, so that a single run produces every CSR that the operator must sign manually.
-  const members = stage === 'overlapping' ? [] : issueForMembers({ ...stageContext, cluster: next }, report);
+  const members =
+    stage === 'overlapping' ? [] : issueForMembers({ ...stageContext, cluster: next }, report, rekeying);
   await settleCertificateRequests<unknown>([
     reissueLocalCertificates(next, record.stolen === true && stage === 'issuing' && !isResumed),
     members,
   ]);
-  return { draft: next.state, issued: await members, warnings: [] };
+  return { draft: next.state, issued: await members, rekeying, warnings: [] };
+}
+
+/** An older agent keeps its keys, because dropping a compromised CA must not wait for an upgrade. */
+async function nodesToRekey({ cluster, connections: { links } }: RotationStageContext): Promise<string[]> {
+  const rekeyed = (await readRotation(cluster.state))?.rekeyed ?? [];
+  const areCapable = await runOnAllAgents(links, canReplaceKeys);
+  return links
+    .map(({ nodeAddress }) => nodeAddress.name)
+    .filter((name, at) => areCapable[at] && !rekeyed.includes(name));
 }
 
 async function issueForMembers(
   { cluster, connections, record: { former } }: RotationStageContext,
   report: PhaseReporter,
+  rekeying: readonly string[] = [],
 ): Promise<IssuedNodeCertificates[]> {
-  return (former.etcd ?? former.peer) === undefined
-    ? []
-    : issueMissingCertificates(cluster, connections.links, report);
+  if ((former.etcd ?? former.peer) === undefined) return [];
+  const perNode = connections.links.map((link) =>
+    rekeying.includes(link.nodeAddress.name)
+      ? issueCertificatesForNodes(cluster, [link], report, { newKeys: true })
+      : issueMissingCertificates(cluster, [link], report),
+  );
+  return (await settleCertificateRequests(perNode)).flat();
 }
 
 async function requireProbesAccepted(next: Cluster, previous: TrustedRoots | undefined): Promise<void> {
@@ -170,25 +197,49 @@ async function distribute(
   { context: { progress, terminal }, cluster, connections, record }: RotationStageContext,
   issued: readonly IssuedNodeCertificates[],
   toAgents: boolean,
+  rekeying: readonly string[] = [],
 ): Promise<void> {
   const requireAll = (unreachable: readonly FailedAgent[]) => {
     if (unreachable.length > 0) throw combineNodeFailures(unreachable);
   };
   if (toAgents && record.former.agent !== undefined)
     await progress.phase('Install the agent certificates', async () => {
-      const nodes = connections.links.map(({ nodeAddress }) => nodeAddress.name);
+      const nodes = connections.links
+        .map(({ nodeAddress }) => nodeAddress.name)
+        .filter((name) => !rekeying.includes(name));
       requireAll(
         (await renewAgentCertificates(cluster, await requireBootstrappedRecord(cluster), connections, nodes))
           .unreachable,
       );
+      for (const link of restrictToNodes(connections, rekeying).links) {
+        await replaceAgentKey(cluster, link);
+        await publishSpecsToAll(cluster, await requireBootstrappedRecord(cluster), connections);
+      }
     });
   if (issued.length > 0)
     await progress.phase('Install the etcd certificates', () =>
       installCertificatesSequentially(cluster.state, issued, connections.links, !record.stolen),
     );
+  if (rekeying.length > 0) await recordRekeyed(cluster, rekeying, issued);
   const missed = await syncRevocations(cluster.state, connections.links);
+  // If a CA or its root stays trusted, only the lists reject the replaced keys.
+  const rekeyed = (await readRotation(cluster.state))?.rekeyed ?? [];
+  requireAll(missed.filter(({ nodeAddress }) => rekeyed.includes(nodeAddress.name)));
   for (const note of failedAgentNotes(missed, 'lacks the current revocation lists'))
     terminal.show(String(note));
+}
+
+async function recordRekeyed(
+  cluster: Cluster,
+  nodes: readonly string[],
+  installed: readonly IssuedNodeCertificates[],
+): Promise<void> {
+  const { state } = cluster;
+  // A removed member gets new keys when it returns, because its current ones are revoked.
+  const { unwanted } = await requireBootstrappedRecord(cluster);
+  if (installed.length > 0) await revokeReplacedKeys(state, [...nodes, ...unwanted], installed);
+  const stored = (await readRotation(state))!;
+  await saveRotation(state, { ...stored, rekeyed: [...(stored.rekeyed ?? []), ...nodes] });
 }
 
 /**
@@ -204,14 +255,17 @@ async function dropAbandoned(stageContext: RotationStageContext): Promise<void> 
 }
 
 async function restartForTrust(
-  { context, cluster, connections }: RotationStageContext,
+  { context, cluster, connections, record }: RotationStageContext,
+  stage: RotationStage,
   operation: AuditedSteps,
 ): Promise<void> {
   const maintenance = await openMaintenanceContext(context.stateDir);
   const facts = await observeForRotation(maintenance, connections);
-  const nodes = maintenance.nodeAddresses
-    .map(({ name }) => name)
-    .filter((node) => facts.agents.get(node)?.pending?.trust !== false);
+  const all = maintenance.nodeAddresses.map(({ name }) => name);
+  const pending = all.filter((node) => facts.agents.get(node)?.pending?.trust !== false);
+  // A new intermediate CA leaves the trusted roots unchanged, but only a restart closes the open connections.
+  const closesConnections = record.stolen && stage === 'dropping' && pending.length === 0;
+  const nodes = closesConnections ? all : pending;
   requireRestartable(facts, cluster.topology, nodes);
   await publishSpecsToAll(cluster, maintenance.record, connections);
   await restartMembers(context, {

@@ -23,9 +23,9 @@ it.each([
     nodes: [node],
   } = await certifiedCluster();
   await revokeCertificate(state, list, node.certificates[name]);
-  await expect(issueCertificatesForNodes(cluster, [node.link], report, node.certificates)).rejects.toThrow(
-    'revoked serial number',
-  );
+  await expect(
+    issueCertificatesForNodes(cluster, [node.link], report, { keep: node.certificates }),
+  ).rejects.toThrow('revoked serial number');
 });
 
 it.each(['etcd', 'peer', 'client'] as const)(

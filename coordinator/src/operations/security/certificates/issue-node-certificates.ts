@@ -5,8 +5,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isIssuedBy, readCertificate } from '@etcd-agent/pki';
 import type { AgentMethods, RpcParams, RpcResult } from '@etcd-agent/protocol';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { hasCapability, ignoreUnknownMethod } from '@etcd-agent/protocol';
 import type { PhaseReporter } from '../../../base/progress.js';
+import { agentFeatureLevel } from '../../../cluster/agents/query-agents.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -14,12 +15,14 @@ import { type AdoptedPki, readAdoptedPki } from '../../../store/ca/adopted.js';
 import {
   issueMemberCertificate,
   issueOperatorCertificate,
+  localSigner,
   memberCertificateNames,
 } from '../../../store/ca/issue.js';
-import { assertNotRevoked } from '../../../store/ca/ledger/ledger.js';
+import { assertNotRevoked, readLedger } from '../../../store/ca/ledger/ledger.js';
 import { retainedCertificateAddresses } from '../../../store/ca/ledger/retained-addresses.js';
 import { UnsignedRequestsFailure } from '../../../store/ca/signer/sign-externally.js';
 import { readAuthority, withCurrentChain } from '../../../store/ca/signing-authority.js';
+import type { StateDir } from '../../../store/state/state-dir.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import {
   type RetainedCertificateChains,
@@ -39,15 +42,22 @@ export interface IssuedNodeCertificates {
   readonly keepsServer?: boolean;
 }
 
+interface IssueOptions {
+  /** Overrides which existing certificates of an adopted node are returned instead of new ones. */
+  readonly keep?: RetainedCertificateChains;
+  /** Replaces the nodes' keys. Requires the capability `keyReplacement`. */
+  readonly newKeys?: true;
+}
+
 /**
  * Issues certificates for the given nodes without installing them. Throws a Failure for the first node that cannot
- * generate its keys. `keep` overrides which existing certificates of an adopted node are returned instead of new ones.
+ * generate its keys.
  */
 export async function issueCertificatesForNodes(
   { state, topology, nodeAddresses }: Cluster,
   links: readonly NodeLink[],
   report: PhaseReporter,
-  keep?: RetainedCertificateChains,
+  { keep, newKeys }: IssueOptions = {},
 ): Promise<readonly IssuedNodeCertificates[]> {
   const now = new Date();
   const [etcdCa, peerCa] = await Promise.all([
@@ -65,8 +75,15 @@ export async function issueCertificatesForNodes(
   const nodes = links.map(async (link): Promise<IssuedNodeCertificates> => {
     const { nodeAddress } = link;
     try {
-      const { key } = pkiSettings.leaf;
-      const first = await link.call('pki.request', { key }, keysMsMax);
+      let params: RpcParams<AgentMethods, 'pki.request'> = {
+        key: pkiSettings.leaf.key,
+        ...(newKeys && { newKeys }),
+      };
+      let first = await link.call('pki.request', params, keysMsMax);
+      if ((await hasRevokedKey(state, nodeAddress.name, first)) && (await canReplaceKeys(link))) {
+        params = { ...params, newKeys: true };
+        first = await link.call('pki.request', params, keysMsMax);
+      }
       const named = withKept(nodeAddress, nodeAddresses, first.present, peerCa.known, adopted);
       const node = withAdoptedCertificateNames(named, topology, adopted);
       const kept =
@@ -81,7 +98,11 @@ export async function issueCertificatesForNodes(
       // An external CA copies the subject and SANs from the CSR, so ask the agent to include them.
       const isElsewhere = etcdCa.signer !== undefined || peerCa.signer !== undefined;
       const { etcd, peer, client } = isElsewhere
-        ? await link.call('pki.request', { key, names: memberCertificateNames(pkiSettings, node) }, keysMsMax)
+        ? await link.call(
+            'pki.request',
+            { ...params, names: memberCertificateNames(pkiSettings, node) },
+            keysMsMax,
+          )
         : first;
       const now = new Date();
       const [forEtcd, forPeer, forAgent] = await settleCertificateRequests([
@@ -118,6 +139,27 @@ export async function issueCertificatesForNodes(
   const own = { authorities: [], operator: !isKnown, coordinator: false };
   await settleCertificateRequests<unknown>([renewLocalCertificates({ state, topology }, own, now), ...nodes]);
   return Promise.all(nodes);
+}
+
+export async function canReplaceKeys(link: NodeLink): Promise<boolean> {
+  return hasCapability(await agentFeatureLevel(link), 'keyReplacement');
+}
+
+/** A node that returns after its removal still has its revoked keys. Certifying them would restore access for any copy. */
+async function hasRevokedKey(
+  state: StateDir,
+  name: string,
+  { etcd, peer, client }: RpcResult<AgentMethods, 'pki.request'>,
+): Promise<boolean> {
+  const { certificates, revoked } = await readLedger(state);
+  const entries = certificates.filter(
+    ({ node, list, serial }) => node === name && revoked[list].includes(serial),
+  );
+  for (const request of [etcd, peer, client].filter((pem) => pem !== undefined)) {
+    const { publicKeySha256 } = await localSigner.readRequest(request);
+    if (entries.some((entry) => entry.publicKeySha256 === publicKeySha256)) return true;
+  }
+  return false;
 }
 
 /** Waits for all requests to settle, so that a single error can list every CSR that needs manual signing. */

@@ -15,6 +15,7 @@ import type { NodeCertificateState } from '../../../store/ca/plan/renewal.js';
 import { readAuthority } from '../../../store/ca/signing-authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { certificatePublicKey } from './renew-local.js';
+import { recordReplacedAgentKey } from './replace-keys.js';
 
 type Views = NodeObservation['certificates'];
 
@@ -67,6 +68,7 @@ export async function renewAgentCertificates(
   nodes: readonly string[],
 ): Renewing {
   const { state, topology } = cluster;
+  for (const link of connections.links) await recordReplacedAgentKey(state, link);
   await publishSpecsToAll(cluster, { ...record, pinsKeys: true }, connections);
   const now = new Date();
   const authority = await readAuthority(state, 'agent', now);

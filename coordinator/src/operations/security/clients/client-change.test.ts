@@ -8,7 +8,8 @@ import { readIssuedCertificates } from '../../../store/ca/ledger/issued-certific
 import { revokeCertificate } from '../../../store/ca/ledger/ledger.js';
 import { UnsignedRequestsFailure } from '../../../store/ca/signer/sign-externally.js';
 import { StateDir } from '../../../store/state/state-dir.js';
-import { addApplication, certifiedCluster, newCsr, newTestCa } from '../../../testing/certified-cluster.js';
+import { addApplication, certifiedCluster, newTestCa } from '../../../testing/certified-cluster.js';
+import { newCsr } from '../../../testing/fake-node.js';
 import * as rehearseLocallyModule from '../certificates/rehearse-locally.js';
 import { chainRejectedFailure } from '../certificates/rehearse-locally.js';
 import { clientCertificateChange } from './client-change.js';

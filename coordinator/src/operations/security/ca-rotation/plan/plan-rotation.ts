@@ -126,7 +126,7 @@ export function describeRotationSteps(
   const all = nodes.join(', ');
   const restart = `restart ${all}, one at a time, to trust`;
   const keys = record.stolen
-    ? "; replace the coordinator's and the operator's keys, and revoke the operator's previous certificates"
+    ? "; replace the nodes', the coordinator's and the operator's keys, and revoke the previous certificates"
     : '';
   const sentences: Record<RotationStage, string> = {
     trusting: `${restart} both the previous and the new CAs`,

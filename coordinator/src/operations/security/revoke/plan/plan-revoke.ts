@@ -47,7 +47,7 @@ export function planRevoke(target: RevokeTarget, facts: RevokeFacts): RevokePlan
   const monitors = applications.filter(({ isMonitor }) => isMonitor === true);
   // Only monitor certificates can be revoked if etcd ignores client certificates.
   const mayMatch = target.kind === 'application' && (facts.areIgnored !== true || monitors.length > 0);
-  const found = mayMatch ? matching(applications, target.which) : [];
+  const found = mayMatch ? matching(facts, target.which) : [];
   const isMonitor = found[0]?.isMonitor === true;
   if (facts.areIgnored === true && !isMonitor)
     throw new Failure({
@@ -82,7 +82,7 @@ export function planRevoke(target: RevokeTarget, facts: RevokeFacts): RevokePlan
 }
 
 /** Finds certificates by application name or serial number. If the input could be either, the name takes precedence. */
-function matching(all: readonly Presented[], which: string): readonly Presented[] {
+function matching({ applications: all, nodes }: RevokeFacts, which: string): readonly Presented[] {
   const named = all.filter(({ name }) => name === which);
   if (named.length > 0) return named;
   const digits = which.replaceAll(':', '').toLowerCase();
@@ -98,6 +98,8 @@ function matching(all: readonly Presented[], which: string): readonly Presented[
         ? `no issued certificate matches ${JSON.stringify(which)}`
         : `${which} matches ${distinct.length} certificates`,
     where: distinct,
-    next: `${coordinator()} certs list`,
+    next: nodes.includes(which)
+      ? `${coordinator()} certs revoke node/${which}   # replaces the keys of that node`
+      : `${coordinator()} certs list`,
   });
 }

@@ -1,0 +1,113 @@
+/** Implements `coordinator certs revoke node/NODE`. After an interruption, the next run replaces the keys again. */
+import { coordinator } from '../../../base/advice/suggested-commands.js';
+import type { CommandContext } from '../../../base/context.js';
+import {
+  agentFeatureLevels,
+  type FailedAgent,
+  ignoreRemovedNodeFailures,
+} from '../../../cluster/agents/query-agents.js';
+import type { AgentConnections } from '../../../cluster/link/connect.js';
+import { requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
+import { type Cluster, nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
+import { enforceRevocations } from '../../../cluster/revocation/revocation.js';
+import { publishSpecs } from '../../../cluster/specs/publish-specs.js';
+import { readAdoptedPki } from '../../../store/ca/adopted.js';
+import { readLedger } from '../../../store/ca/ledger/ledger.js';
+import { readRotation } from '../../../store/ca/rotation-record.js';
+import type { ClusterRecord } from '../../../store/state/records.js';
+import type { Change } from '../../runner/change.js';
+import { installCertificatesSequentially } from '../certificates/install-certificates.js';
+import {
+  type IssuedNodeCertificates,
+  issueCertificatesForNodes,
+} from '../certificates/issue-node-certificates.js';
+import { requireCertificatesAccepted } from '../certificates/rehearse-chains.js';
+import { restrictToNodes } from '../certificates/renew-nodes.js';
+import { replaceAgentKey, revokeReplacedKeys } from '../certificates/replace-keys.js';
+import {
+  type NodeRevocationFacts,
+  planNodeRevocation,
+  type RemainingAccess,
+  remainingAccess,
+} from './plan/plan-revoke-node.js';
+
+interface Observed extends NodeRevocationFacts {
+  readonly cluster: Cluster;
+  readonly record: ClusterRecord;
+  readonly connections: AgentConnections;
+}
+
+interface RevokedNode extends RemainingAccess {
+  /** The nodes that still accept the previous keys. */
+  readonly missed: readonly FailedAgent[];
+}
+
+export function revokeNodeChange(
+  { stateDir, progress }: CommandContext,
+  node: string,
+): Change<Observed, readonly string[], RevokedNode> {
+  let issued: readonly IssuedNodeCertificates[] = [];
+  return {
+    action: 'certs revoke',
+    interruptsMembers: false,
+    excludesMaintenance: true,
+    duringAdoption: 'refused',
+    async observe(scope) {
+      const cluster = await openCluster(stateDir);
+      const { state, topology, nodeAddresses } = cluster;
+      nodeAddressOf(cluster, node, 'certs revoke');
+      const record = await requireBootstrappedRecord(cluster);
+      const connections = ignoreRemovedNodeFailures(await scope.agents(cluster, nodeAddresses), record);
+      const adopted = (await readAdoptedPki(state))?.nodes.find((each) => each.node === node);
+      return {
+        cluster,
+        record,
+        connections,
+        level: (await agentFeatureLevels(restrictToNodes(connections, [node]))).get(node),
+        rotation: await readRotation(state),
+        ledger: await readLedger(state),
+        adoptedSerials: [adopted?.etcd, adopted?.peer].flatMap((each) => each?.serials[0] ?? []),
+        keepsAdopted: topology.pki.adopted?.keepCertificates === true,
+      };
+    },
+    plan: (observed) => planNodeRevocation(node, observed),
+    outline: (serials) => ({
+      steps: [
+        `install new server, peer and etcd client keys on ${node}`,
+        ...serials.map((serial) => `revoke certificate ${serial} issued to ${node} (irreversible)`),
+        'update the revocation lists on all nodes',
+        `replace the agent's key on ${node}`,
+      ],
+      nodes: [node],
+      before: { which: `node/${node}`, serials },
+      resume: `${coordinator()} certs revoke node/${node}`,
+      confirmation: { question: `Replace the keys of ${node} and revoke its certificates?` },
+    }),
+    rehearse: (_, { cluster, connections }) =>
+      progress.phase('Issue and test the certificates', async (report) => {
+        const { links } = restrictToNodes(connections, [node]);
+        issued = await issueCertificatesForNodes(cluster, links, report, { newKeys: true });
+        return requireCertificatesAccepted(cluster, issued, links, { running: true });
+      }),
+    async execute(_, observed, operation) {
+      const { cluster, record, connections } = observed;
+      const { state } = cluster;
+      const step = <T>(title: string, run: () => Promise<T>) =>
+        operation.step(title, () => progress.phase(title, run));
+      await step('Replace the etcd keys', () =>
+        installCertificatesSequentially(state, issued, connections.links),
+      );
+      const skipped = await step('Record the revocation', () => revokeReplacedKeys(state, [node], issued));
+      const withoutLists = await step('Update the revocation lists', () =>
+        enforceRevocations(state, connections.links),
+      );
+      const { missed: withoutSpec } = await step("Replace the agent's key", async () => {
+        await replaceAgentKey(cluster, restrictToNodes(connections, [node]).links[0]!);
+        return publishSpecs(cluster, record, connections);
+      });
+      const missed = new Map([...withoutLists, ...withoutSpec].map((each) => [each.nodeAddress.name, each]));
+      return { missed: [...missed.values()], ...remainingAccess(node, observed, skipped) };
+    },
+    audit: ({ missed }) => ({ after: { missed: missed.map(({ nodeAddress }) => nodeAddress.name) } }),
+  };
+}
