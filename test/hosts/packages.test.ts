@@ -300,7 +300,7 @@ function defineTests(lab: Lab): void {
       expect(output).toContain('Removed: /var/lib/etcd-agent');
       expect(output).toContain('Kept: etcd, its data');
       if (host === etcd0) {
-        expect(output).toContain(`except for the etcd snapshots in ${snapshots}`);
+        expect(output).toContain("except for backups and other programs' files: snapshots");
         expect(await host.must('find', '/var/lib/etcd-agent', '-type', 'f')).toBe(
           `${snapshots}/a.snapshot.db`,
         );

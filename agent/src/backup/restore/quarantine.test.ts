@@ -103,3 +103,11 @@ test('the end of a quarantined log is reported, unless the log has a hole', asyn
   createFile(join(movedTo, walFile), readFileSync(join(movedTo, walFile)).fill(0, 512, 1_024));
   expect(await log()).toBeUndefined();
 });
+
+test('etcd keeps running if its data cannot be moved', async () => {
+  const { node, quarantine } = setUp();
+  writeWal(node.dataDir, previousIds);
+  node.files.moveBlocker = async () => 'immutable';
+  await expect(quarantine()).rejects.toMatchObject({ kind: 'refused' });
+  expect(node.isRunning).toBe(true);
+});

@@ -109,6 +109,7 @@ describe('no replacement starts, even on request,', () => {
     ['the unit is masked', stoppedState({ kind: 'masked' }), 'service'],
     ['the TLS files are lost', { files: { kind: 'lost', why: '' } }, 'files'],
     ['the state directory is full', { localNode: localNode({ stateBytes: 1 }) }, 'journalRoom'],
+    ['the data cannot be moved', { data: dataDirFacts({ moveBlocker: 'immutable' }) }, 'dataImmovable'],
     ['the WAL disk is full', walDisk(1), 'room'],
     ['the WAL disk is not mounted', walDisk(2 ** 40, 'not mounted'), 'otherDisk'],
     [

@@ -107,6 +107,7 @@ describe('a restore', () => {
       linked('etcd2', { fileSystem: 'other' }),
       /unmounted volume -> .*accept-disk etcd2/s,
     ],
+    ['data that cannot be moved', linked('etcd2', { moveBlocker: 'immutable' }), /immutable -> .*lsattr/s],
     ['an unreadable data directory', linked('etcd2', { data: { kind: 'unknown', why: 'EIO' } }), /EIO/],
     ['too little disk space', linked('etcd2', { freeBytes: GiB }), /1\.00 GiB free .* needs 1\.13 GiB/],
     [
