@@ -48,6 +48,7 @@ test.each([
 ])("only etcd's files get the owner %j, and symlinks among them are not followed", async (owner) => {
   const { fake, host, system } = bareHost({
     'data/notes': '',
+    'data/member/snap/db.bak': '',
     'etc/shadow': '',
     'data/member/link': '->../../etc',
     wal: '->data/member/wal',
@@ -55,7 +56,7 @@ test.each([
   await chownData(host.files, system, { dataDir: fake.dataDir, walDir: fake.path('wal') }, () => owner);
   for (const name of ['data', 'data/member/snap/db', 'wal'])
     expect(await host.files.stat(fake.path(name))).toMatchObject(owner);
-  for (const name of ['data/notes', 'data/member/link', 'data/member/link/shadow'])
+  for (const name of ['data/notes', 'data/member/snap/db.bak', 'data/member/link', 'data/member/link/shadow'])
     expect(await host.files.stat(fake.path(name))).toMatchObject({ uid: 0, gid: 0 });
 });
 

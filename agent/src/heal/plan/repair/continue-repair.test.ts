@@ -32,6 +32,12 @@ describe('a repair in progress', () => {
     });
   });
 
+  it('does not remove the member while its data cannot be moved aside', () => {
+    const state = repairing();
+    expect(plannedStep(state)).toMatchObject({ kind: 'removeMember' });
+    expect(plannedStep({ ...state, data: { ...state.data, moveBlocker: 'immutable' } })).toBeUndefined();
+  });
+
   it('does not transfer leadership to a member that is also about to rejoin', () => {
     const leads = {
       kind: 'answers',

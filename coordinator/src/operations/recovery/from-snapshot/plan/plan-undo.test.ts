@@ -50,6 +50,14 @@ describe('undoing a restore', () => {
     });
   });
 
+  it('is refused for immovable data, unless that is the previous data', () => {
+    const kindWith = (data: string) =>
+      planRestoreUndo(facts([...allNodes.slice(0, 2), node('etcd2', { data, moveBlocker: 'immutable' })]))
+        .kind;
+    expect(kindWith(restored)).not.toBe('undo');
+    expect(kindWith(previousId)).toBe('undo');
+  });
+
   it('leaves a node without previous data to rejoin by a normal repair', () => {
     const later = node('etcd2', { quarantined: null });
     expect(planRestoreUndo(facts([...allNodes.slice(0, 2), later]))).toMatchObject({
