@@ -227,7 +227,7 @@ describe(`a snapshot of etcd ${version}`, () => {
     source.ctl('snapshot', 'save', saved);
     const before = await source.everything(earlier);
     await source.stop();
-    const dataDir = join(home, 'again');
+    const dataDir = join(home, '.restore-again');
     const member = { name: 'default', peerURLs: ['http://localhost:2380'] };
     await restoreSnapshot(host, {
       ...member,
@@ -268,7 +268,7 @@ describe(`a snapshot of etcd ${version}`, () => {
   });
 
   it('is restored atomically, never overwrites a directory, and needs 3.5 for a revision bump', async () => {
-    const dataDir = join(home, 'restored');
+    const dataDir = join(home, '.restore-new');
     const order = {
       file,
       dataDir,

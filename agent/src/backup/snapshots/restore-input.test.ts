@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import * as platform from '@etcd-agent/platform';
 import { expect, test, vi } from 'vitest';
@@ -19,14 +19,14 @@ test.each([
     ...(await platform.linuxFiles.stat(path)),
     mode: path === node.directory ? mode : 0o755,
   });
-  vi.spyOn(platform, 'runWithStallTimeout').mockImplementation(async (_launcher, { directory, input }) => {
-    expect([input === file ? 'the original' : 'a copy', readFileSync(input!, 'utf8')]).toEqual([
-      expected,
-      'keys',
-    ]);
+  chmodSync(file, 0o600);
+  let isCopied: boolean | undefined;
+  vi.spyOn(platform, 'runWithStallTimeout').mockImplementation(async (launcher, { directory }) => {
+    isCopied = await platform.isInputCopied(file, launcher.user, launcher.lendsOnlyFrom);
     createFile(join(directory!, 'output', 'member', 'db'));
     return { kind: 'exited', code: 0 } as never;
   });
-  await runRestoreTool(node.files, { user: {} } as never, node.tool, { file, dataDir, isShared } as never);
-  expect(readdirSync(dataDir)).toEqual(['member']);
+  const launcher = { user: { owner: { uid: 54321 } } };
+  await runRestoreTool(node.files, launcher as never, node.tool, { file, dataDir, isShared } as never);
+  expect(isCopied ? 'a copy' : 'the original').toBe(expected);
 });

@@ -2,7 +2,6 @@
  * Restores a snapshot to a data directory with etcdutl or etcdctl. The directory is built under a temporary name,
  * synced and then renamed, so the destination never contains a partial restore.
  */
-import { constants, copyFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { featuresOf, type InitialMember, renderInitialCluster, timeoutMsForSize } from '@etcd-agent/etcd';
 import {
@@ -12,6 +11,7 @@ import {
   type FileOwner,
   type Files,
   ignoreErrors,
+  isInputCopied,
   type LauncherConfig,
   type ProgramResult,
   runWithStallTimeout,
@@ -80,17 +80,15 @@ export async function runRestoreTool(
   await files.removeTree(part);
   // The launcher opens its input to the user's group during the run. That would expose a file in a public directory,
   // and the first node to finish would lock out the others.
-  const needsCopy =
-    launcher.user !== undefined && (request.isShared || !(await isInPrivateDirectory(files, request.file)));
-  const input = needsCopy ? join(part, 'input.db') : request.file;
-  const bytes = await assertFreeSpace(files, request, needsCopy ? 2 : 1);
+  const mayLend = !request.isShared && (await isInPrivateDirectory(files, request.file));
+  const lender = mayLend ? launcher : { ...launcher, lendsOnlyFrom: part };
+  const bytes = await assertFreeSpace(files, request, lender);
   try {
     await files.makeDirectory(part, { mode: 0o700 });
-    if (needsCopy) await copyFile(request.file, input, constants.COPYFILE_FICLONE);
-    const result = await runWithStallTimeout(launcher, {
+    const result = await runWithStallTimeout(lender, {
       binary: restoreTool.path,
       directory: part,
-      input,
+      input: request.file,
       args: (visible) => argumentsOf(request, visible),
       environment: restoreEnvironment,
       timeoutMs: timeoutMsForSize(bytes),
@@ -98,7 +96,6 @@ export async function runRestoreTool(
     if (result.kind !== 'exited' || result.code !== 0) throw restoreFault(request, restoreTool.path, result);
     await files.move(join(part, outputName, 'member'), join(part, 'member'));
     await files.removeTree(join(part, outputName));
-    if (needsCopy) await files.remove(input);
     await chownAndSyncTree(part, request.owner);
     await files.move(part, request.dataDir);
   } catch (error) {
@@ -130,10 +127,11 @@ async function isInPrivateDirectory(files: Files, path: string): Promise<boolean
 async function assertFreeSpace(
   files: Files,
   { file, dataDir }: RestoreRequest,
-  copies: number,
+  { user, lendsOnlyFrom }: LauncherConfig,
 ): Promise<number> {
   const status = await files.stat(file);
   if (status.kind !== 'file') throw new Fault('failed', `${file} is missing or is not a file`);
+  const copies = (await isInputCopied(file, user, lendsOnlyFrom)) ? 2 : 1;
   const requiredBytes = copies * status.size + walBytes + spareBytes;
   const free = await files.freeBytes(dataDir);
   if (free >= requiredBytes) return status.size;
