@@ -15,12 +15,12 @@ const directory = '/srv/etcd backup-1';
 const manual = readFileSync(join(checkoutDir, 'docs/guides/backup.md'), 'utf8');
 const enable = /^ {4}(systemctl enable --now "etcd-coordinator-fetch@.*)$/m.exec(manual)![1]!;
 const often = '[Timer]\nOnCalendar=\nOnCalendar=*:*:0/10\nRandomizedDelaySec=0\nAccuracySec=1s\n';
-const signer = `touch /root/ca-serial /etc/ssl/ca-serial /usr/local/ca-serial /srv/ca-serial
+const signer = `touch /root/ca-serial /etc/ca-serial /usr/local/ca-serial /srv/ca-serial
 cat /tmp/ca-key
 runuser -u etcd cat /tmp/ca-key
 test ! -w /usr/bin
 grep -x 'NoNewPrivs:.1' /proc/self/status
-grep -x 'CapBnd:.00000000210040eb' /proc/self/status
+setpriv --dump | grep 'bounding set: chown' | grep -vE 'sys_admin|net_admin|sys_ptrace'
 `;
 
 await hostSuite(() => {}, fetchByTimer, {

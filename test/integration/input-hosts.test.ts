@@ -313,6 +313,24 @@ describe('a node whose source address is not in its certificate', () => {
   });
 });
 
+it("check neither binds a stopped member's ports nor blames a firewall", async () => {
+  const other = await testCluster({ nodes: 2 });
+  undo.push(() => other.close());
+  await other.prepare();
+  await other.must(['bootstrap', '--yes']);
+  const stopped = other.node('etcd1');
+  await powerOff(stopped);
+  stopped.configure({ etcdBinary: '/nonexistent/etcd' });
+  await stopped.startAgent();
+  const { stdout } = await other.coordinator(['check', '-o', 'json']);
+  const { findings } = JSON.parse(stdout) as { findings: Finding[] };
+  const ofKind = (prefix: string) => findings.filter(({ check }) => check.startsWith(prefix));
+  expect(ofKind('port-')).toMatchObject(
+    Array(4).fill({ message: expect.stringContaining("this node's etcd") }),
+  );
+  expect(ofKind('reach-')).toMatchObject(Array(6).fill({ result: 'ok' }));
+});
+
 describe('an agent that cannot listen', () => {
   it('exits and names the setting to fix if the address is not assigned to the host', async () => {
     const other = await testCluster({ nodes: 1 });

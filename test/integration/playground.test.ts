@@ -227,10 +227,11 @@ describe('playground', () => {
     });
   }
 
-  test('down removes the directory and leaves no process', async () => {
+  test('down removes only its own files and leaves no process', async () => {
     expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
     expect(processesUsingDir(dir)).toEqual([]);
-    expect(existsSync(dir)).toBe(false);
+    expect(readdirSync(dir)).toEqual(['other-etcd.yaml']);
+    rmSync(dir, { recursive: true });
     expectExit(await coordinator('playground', 'down', '--dir', dir), 1, 'there is no playground');
   });
 
