@@ -176,7 +176,9 @@ function defineTests(lab: Lab): void {
     // This hook runs after the check, and gives the file back to etcd.
     const dropIn = '/etc/systemd/system/etcd.service.d/zzz-test.conf';
     host.write(dropIn, `[Service]\nExecStartPre=+/bin/chown etcd ${database}\n`);
-    await host.must('systemctl', 'daemon-reload');
+    // The restore has changed etcd.conf, so the next start is the agent's decision.
+    await host.sh('systemctl daemon-reload; systemctl restart etcd');
+    await lab.expect(0, 'health');
     const verdictIfOwnedBy = (user: string) =>
       host.sh(`chown ${user} ${database}; systemctl restart etcd; cat /run/etcd-agent/database-verdict`);
     // A running agent would consume the verdict.

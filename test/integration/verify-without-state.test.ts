@@ -1,5 +1,6 @@
 /** `snapshot verify FILE` on a machine that manages no cluster. */
 
+import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
   chmodSync,
@@ -159,5 +160,27 @@ test.runIf(process.getuid?.() === 0)(
     // Root could still execute this file.
     chmodSync(join(bin, 'etcd'), 0o700);
     expectExit(await asRoot(), 2, 'Permission denied');
+  },
+);
+
+test.runIf(process.getuid?.() === 0)(
+  'root runs its own etcd itself if it cannot change the owner of a file, and says so',
+  async () => {
+    const bin = createWorkspace('bin');
+    execFileSync('install', [binaries.etcd, binaries.etcdutl ?? binaries.etcdctl, bin]);
+    const command = [
+      process.execPath,
+      programPaths.coordinator,
+      'snapshot',
+      'verify',
+      'backup.db',
+      '--etcd',
+      bin,
+    ];
+    const { ended } = startProgram('setpriv', ['--bounding-set=-chown', '--inh-caps=-all', ...command], {
+      cwd: dir,
+      env: { TMPDIR: home },
+    });
+    expectExit(await ended, 0, 'running etcd as root');
   },
 );
