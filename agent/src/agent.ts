@@ -3,10 +3,12 @@
  * coordinators and other agents.
  */
 
+import { gatedWork, setFileGate } from '@etcd-agent/platform';
 import { agentMethods, type MemberSpec, serveRpc } from '@etcd-agent/protocol';
 import { Adoption } from './adopt/adoption.js';
 import { DamagedBackups } from './backup/damage/damaged-backups.js';
 import { Scrubber } from './backup/damage/scrubber.js';
+import { SnapshotDirectoryWatch } from './backup/directory/directory-watch.js';
 import { HostSalvage } from './backup/history/host-salvage.js';
 import { KeyHistory } from './backup/history/key-history.js';
 import { SnapshotContents } from './backup/history/snapshot-contents.js';
@@ -91,6 +93,9 @@ export async function startAgent(
   await migrateBinaries(host);
   await refreshUnit(host);
   const reconciler = await startReconciler(host, () => identity);
+  const snapshotDirectory = new SnapshotDirectoryWatch(host, reconciler.healer);
+  snapshotDirectory.onSpec(spec);
+  setFileGate(snapshotDirectory.gate);
   const listener = await openListener(host, identity, reconciler.mutex, {
     serve: (caller) => serve(caller),
     onRequest: (arrival, request, response) => metrics.handle(arrival, request, response),
@@ -105,6 +110,8 @@ export async function startAgent(
   const installer = new Installer(host, reconciler.mutex);
   void installer.finishInterrupted();
   const snapshots = new Snapshots(host);
+  // A snapshot that waits for a hung mount would keep the cluster's lock, and postpone defragmentation.
+  snapshots.task.supervise = (task) => gatedWork(snapshotDirectory.path, () => task);
   void snapshots.removeInterrupted();
   const history = new SnapshotHistory(host);
   const uploader = new Uploader(host, {
@@ -133,6 +140,12 @@ export async function startAgent(
     damage,
   );
   schedule.start();
+  snapshotDirectory.onUnavailable = () => budget.enforceOnDataDisk();
+  snapshotDirectory.onResolved = () => {
+    schedule.wake();
+    uploader.wake();
+  };
+  snapshotDirectory.start();
   const scrubber = new Scrubber(host, snapshots, keyHistory.archiver);
   scrubber.start();
   keyHistory.onFailure = () => scrubber.request();
@@ -205,6 +218,7 @@ export async function startAgent(
         removal.close(),
         activity.close(),
       ]);
+      await snapshotDirectory.close();
       await reconciler.close();
       await rewrites.close();
     },
@@ -224,6 +238,7 @@ export async function startAgent(
       adoption,
       installer,
       snapshots,
+      snapshotDirectory,
       contents,
       salvage,
       grants,
@@ -239,6 +254,7 @@ export async function startAgent(
       onSpec: (applied) => {
         trustPeersOf(applied);
         reconciler.healer.wake();
+        snapshotDirectory.onSpec(applied);
         schedule.onSpec(applied);
         refreshSecrets();
       },

@@ -15,6 +15,7 @@ import {
   etcdUnitPaths,
   type Files,
   fileSystemOf,
+  gatedWork,
   hostFacts,
   type Logger,
   linuxAccounts,
@@ -122,7 +123,7 @@ export function linuxSystemPorts(): Pick<
     chance: { uuid: () => randomUUID(), fraction: () => Math.random() },
     machine: linuxMachine,
     peers: openPeerLinks(),
-    database: { ...linuxDatabaseFile, checkRunning: checkRunningDatabase },
+    database: { ...linuxDatabaseFile, check: checkThroughGate, checkRunning: checkRunningDatabase },
     connectEtcd: (connection) => connectEtcd(connection, openReconnectingGrpc),
     connectMaintenance: connectEtcd,
     readLatencyMetrics: (connection) => metrics.readLatencyMetrics(connection),
@@ -130,6 +131,12 @@ export function linuxSystemPorts(): Pick<
     cancelDowngrade: (connection) => cancelDowngrade(connection, openGrpcClient),
   };
 }
+
+const checkThroughGate: AgentHost['database']['check'] = (path) =>
+  gatedWork(path, () => linuxDatabaseFile.check(path)).catch(({ message }: Error) => ({
+    kind: 'unknown',
+    reason: message,
+  }));
 
 const linuxMachine: SystemInfo = {
   bootId: currentBootId,

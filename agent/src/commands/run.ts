@@ -58,10 +58,17 @@ export async function runAgent(sources: ConfigSources): Promise<void> {
   await Promise.all([notifier?.stop(), agent.close()]);
   await host.lock.release();
   // A pending defragmentation or compaction request would keep the process alive. etcd finishes it without the agent.
-  setTimeout(() => process.exit(), exitMs).unref();
+  setTimeout(() => exit(signal), exitMs).unref();
 }
 
 const exitMs = 1_000;
+
+/** `process.exit` waits for Node's file threads, so only a signal ends a process that has one in a hung mount. */
+function exit(signal: string): void {
+  const isBlocked = process.getActiveResourcesInfo().some((name) => /^(FSReq|CloseReq)/.test(name));
+  if (isBlocked) process.kill(process.pid, signal);
+  process.exit();
+}
 
 /**
  * An agent without a member is waiting for a bootstrap or an adoption, whose rehearsal needs the etcd3 library. Loading

@@ -4,7 +4,7 @@
  */
 import { EtcdConfError, EtcdError } from '@etcd-agent/etcd';
 import { PkiError } from '@etcd-agent/pki';
-import { FileError, ServiceError } from '@etcd-agent/platform';
+import { DirectoryUnavailableError, FileError, ServiceError } from '@etcd-agent/platform';
 import { Fault, type MethodTable, type RpcHandlers } from '@etcd-agent/protocol';
 import type { AgentHost } from './agent-host.js';
 import { StateError } from './state/state-file.js';
@@ -30,6 +30,8 @@ type Services = Pick<AgentHost, 'services'>;
 
 /** Converts a file, service, etcd, state or PKI error to a Fault (an RPC error). Returns other errors unchanged. */
 export function asFault(error: unknown, { services }: Services): unknown {
+  if (error instanceof DirectoryUnavailableError)
+    return new Fault('failed', error.message, `on that host: ${error.remedy}`, { cause: error });
   if (error instanceof FileError)
     return new Fault('failed', error.message, fileHint(error), { cause: error });
   if (error instanceof ServiceError) {

@@ -1,5 +1,5 @@
 /** Explains why the agent's systemd sandbox blocks a path, and how the operator can allow access. */
-import { sandboxRestrictionOn } from '@etcd-agent/platform';
+import { DirectoryUnavailableError, sandboxRestrictionOn } from '@etcd-agent/platform';
 
 export interface InaccessiblePath {
   readonly why: string;
@@ -7,13 +7,22 @@ export interface InaccessiblePath {
 }
 
 /**
- * If the agent's systemd sandbox blocks access to `path`, returns an explanation. Otherwise, returns undefined.
+ * Returns an explanation if the agent's systemd sandbox blocks access to `path`, or if its mount is unavailable.
  * `setting` is the key in the topology file that configures the path.
  */
 export async function explainInaccessible(
   path: string,
   setting: string,
 ): Promise<InaccessiblePath | undefined> {
+  try {
+    return await explainSandbox(path, setting);
+  } catch (error) {
+    if (!(error instanceof DirectoryUnavailableError)) throw error;
+    return { why: error.message, next: `on that host: ${error.remedy}` };
+  }
+}
+
+async function explainSandbox(path: string, setting: string): Promise<InaccessiblePath | undefined> {
   const closed = await sandboxRestrictionOn(path);
   if (closed === undefined) return undefined;
   const directory = '/etc/systemd/system/etcd-agent.service.d';

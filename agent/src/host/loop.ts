@@ -1,5 +1,5 @@
 /** The background loop that all of the agent's periodic work runs in. Iterations of one loop never overlap. */
-import type { Clock } from '@etcd-agent/platform';
+import { type Clock, DirectoryUnavailableError } from '@etcd-agent/platform';
 
 export interface LoopTask {
   /** Runs once, before the first iteration. */
@@ -52,6 +52,8 @@ export class Loop {
       this.iteratedMs = clock.monotonicMs();
       const { signal } = this.interrupt;
       const waitMs = await iterate(signal).catch((error: unknown) => {
+        // The directory is reported once, as a condition, and not by each loop that polls it.
+        if (error instanceof DirectoryUnavailableError) return;
         if (onError === undefined) throw error;
         onError(error);
       });

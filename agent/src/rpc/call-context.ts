@@ -2,6 +2,7 @@
 
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { Adoption } from '../adopt/adoption.js';
+import type { SnapshotDirectoryWatch } from '../backup/directory/directory-watch.js';
 import type { HostSalvage } from '../backup/history/host-salvage.js';
 import type { KeyHistory } from '../backup/history/key-history.js';
 import type { SnapshotContents } from '../backup/history/snapshot-contents.js';
@@ -38,6 +39,7 @@ export interface RpcCallContext {
   readonly adoption: Adoption;
   readonly installer: Installer;
   readonly snapshots: Snapshots;
+  readonly snapshotDirectory: SnapshotDirectoryWatch;
   readonly contents: SnapshotContents;
   readonly salvage: HostSalvage;
   readonly grants: SnapshotGrants;

@@ -84,7 +84,10 @@ const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
     return {};
   },
 
-  'preflight.begin': (params, context) => unlessStalled(context, context.preflight.begin(params)),
+  'preflight.begin': (params, context) =>
+    context.snapshotDirectory.including(params.snapshots?.dir, () =>
+      unlessStalled(context, context.preflight.begin(params)),
+    ),
 
   async 'preflight.probe'({ nonce, targets }, { identity }) {
     return { results: await probeConnectivity(identity, nonce, targets) };

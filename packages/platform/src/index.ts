@@ -4,6 +4,13 @@ export { FileError, missingAsUndefined, oldestPendingPath } from './files/file-e
 export type { FileOwner, FileStatus, Files, WriteOptions } from './files/files.js';
 export { chownAndSyncTree, syncDirectory } from './files/fsync.js';
 export {
+  DirectoryUnavailableError,
+  type FileGate,
+  gatedFiles as linuxFiles,
+  gatedWork,
+  setFileGate,
+} from './files/gate/file-gate.js';
+export {
   appendAt,
   readChunks,
   replaceSymlink,
@@ -11,7 +18,6 @@ export {
   syncFile,
   withFileReader,
 } from './files/large-file.js';
-export { linuxFiles } from './files/linux-files.js';
 export {
   type FileSystemInfo,
   fileSystemOf,
@@ -20,6 +26,7 @@ export {
   mayBeSameFileSystem,
   mountAt,
   readMounts,
+  unmountedInFstab,
 } from './files/mounts.js';
 export { isOwnPath } from './files/ownership/own-paths.js';
 export { PartialFile } from './files/partial-file.js';
@@ -50,6 +57,7 @@ export { firstForbiddenDirectory } from './host/forbidden-directory.js';
 export { type HostFacts, hostFacts, localAddresses, memoryFacts } from './host/host-facts.js';
 export { diskOperations, hostLoad, volumeSpace } from './host/host-usage.js';
 export { cpuWaitMs, ownCpuWaitMs, type ResourcePressure, readResourcePressure } from './host/pressure.js';
+export { type DirectoryProbe, probeDirectory } from './host/probe-directory.js';
 export {
   ActivityTracker,
   type ProcessActivity,

@@ -13,7 +13,9 @@ const defaults = {
   blockedMs: 60_000,
   /** `repeatedOutages` lasts at least this long after the last outage began. */
   outagesQuietMsMin: 120_000,
-  /** How often the agent samples the threads that wait for a disk. */
+  /** A snapshot directory counts as hung after this long. A request must fail before the coordinator stops waiting. */
+  directoryMsMax: 8_000,
+  /** How often the agent samples the threads that wait for a disk, and probes the snapshot directory. */
   diskSampleMs: 5_000,
   /** How often stored snapshots and log segments are reread. A pass may take as long again, which makes a day. */
   scrubMs: 12 * 3_600_000,

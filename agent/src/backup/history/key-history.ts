@@ -2,7 +2,12 @@
 
 import { join } from 'node:path';
 import { effectiveQuota, replayBlocker } from '@etcd-agent/etcd';
-import { describeProgramResult, type ProcessPriority } from '@etcd-agent/platform';
+import {
+  DirectoryUnavailableError,
+  describeProgramResult,
+  gatedWork,
+  type ProcessPriority,
+} from '@etcd-agent/platform';
 import {
   type AgentMethods,
   describeDefect,
@@ -23,7 +28,7 @@ import type { Healer } from '../../heal/healer.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { partialUploadPath } from '../../host/file-upload.js';
 import { createLauncher } from '../../host/launcher.js';
-import { runInWorker } from '../../host/worker-process.js';
+import { ResidentWorker, runInWorker } from '../../host/worker-process.js';
 import { findRestoreTool } from '../../member/binary/restore-tool.js';
 import { deviceOf } from '../../member/data/file-systems.js';
 import { localEndpoint } from '../../member/local-endpoint.js';
@@ -31,7 +36,7 @@ import { listedEntries } from '../snapshots/listed-snapshots.js';
 import type { LogArchive } from '../snapshots/schedule.js';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
-import { Archiver } from './archiver.js';
+import { Archiver, type ArchiveWorker } from './archiver.js';
 import { addBaseSnapshot, listArchives, listBaseSnapshots, pruneBaseSnapshots } from './base-snapshots.js';
 import type { HistoryFiles } from './changes/scan-files.js';
 import type { ReplayRequest } from './kept-replays.js';
@@ -61,7 +66,7 @@ export class KeyHistory implements LogArchive {
     private readonly snapshots: Snapshots,
   ) {
     this.timeline = new RevisionTimeline(host, () => healer.lastAssessment());
-    this.archiver = new Archiver(host, healer, snapshots, this.timeline);
+    this.archiver = new Archiver(host, healer, snapshots, this.timeline, startGatedWorker);
     this.replays = new KeptReplays(host, snapshots, (...args) => this.replay(...args));
   }
 
@@ -105,6 +110,7 @@ export class KeyHistory implements LogArchive {
       await this.healer.events.record('done', 'archive', text);
     } catch (error) {
       if (this.closing.signal.aborted || (error instanceof Fault && error.retryable)) return;
+      if (error instanceof DirectoryUnavailableError) return;
       this.archiver.replayFailure = `a test replay failed: ${(error as Error).message}`.slice(0, 1_000);
       await this.healer.events.record('failed', 'archive', this.archiver.replayFailure);
     }
@@ -352,6 +358,17 @@ export class KeyHistory implements LogArchive {
     job: Parameters<HistoryJobs[Kind]>[0],
     signal: AbortSignal,
   ): Promise<Awaited<ReturnType<HistoryJobs[Kind]>>> {
+    // This is the only job that reads nothing from the snapshot directory.
+    if (kind === 'countDated') return this.runWorker(kind, job, signal);
+    const { directory } = await this.snapshots.store();
+    return gatedWork(directory, (failed) => this.runWorker(kind, job, AbortSignal.any([signal, failed])));
+  }
+
+  private async runWorker<Kind extends keyof HistoryJobs>(
+    kind: Kind,
+    job: Parameters<HistoryJobs[Kind]>[0],
+    signal: AbortSignal,
+  ): Promise<Awaited<ReturnType<HistoryJobs[Kind]>>> {
     if (this.workers >= workersMax) throw new Fault('busy', 'this agent is already reading the key history');
     this.workers += 1;
     const outcome = await runInWorker(
@@ -377,4 +394,13 @@ export class KeyHistory implements LogArchive {
     }
     return outcome.result as Awaited<ReturnType<HistoryJobs[Kind]>>;
   }
+}
+
+/** The archiver kills a worker whose request has failed. */
+function startGatedWorker(): ArchiveWorker {
+  const worker: ArchiveWorker = new ResidentWorker('archive');
+  return {
+    request: (round, timeoutMs) => gatedWork(round.logDir, () => worker.request(round, timeoutMs)),
+    kill: () => worker.kill(),
+  };
 }

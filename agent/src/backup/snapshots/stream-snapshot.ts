@@ -15,9 +15,10 @@ export async function streamSnapshot(
   part: string,
 ): Promise<void> {
   const client = await connectSnapshotClient({ ...connection, deadlineMs: callMsMax }, grpcStream);
-  const file = await PartialFile.begin(part);
+  let file: PartialFile | undefined;
   let uncollectedBytes = 0;
   try {
+    file = await PartialFile.begin(part);
     for await (const { pieces } of client.snapshot(stallMsMax)) {
       for (const piece of pieces) {
         await file.append(piece);
@@ -30,7 +31,7 @@ export async function streamSnapshot(
     await file.sync();
     await file.close();
   } catch (error) {
-    await file.discard();
+    await file?.discard();
     throw error;
   } finally {
     client.close();

@@ -1,7 +1,8 @@
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { etcdReserveBytes, historyIdOf, snapshotReserveBytes } from '@etcd-agent/protocol';
 import { expect, test, vi } from 'vitest';
+import { quarantinePaths } from '../../member/data/quarantine-data.js';
 import { listSegments } from '../history/archive/layout.js';
 import { SegmentStore } from '../history/archive/segment-store.js';
 import { writeBaseMarker } from '../history/base-snapshots.js';
@@ -36,7 +37,7 @@ async function setUp(changes: object = {}) {
     await budget.enforce(await store.list(), moment);
     return store.list();
   };
-  return { node, snapshots, store, archiver, older, newest, enforce };
+  return { node, snapshots, store, archiver, older, newest, budget, enforce };
 }
 
 test("a full disk costs older snapshots, but not the newest, a received one or another cluster's", async () => {
@@ -174,3 +175,14 @@ function addQuarantines(node: BackupNode, names: readonly string[]): void {
     };
   });
 }
+
+test('old quarantines make space for a repair while a task waits for the snapshot directory', async () => {
+  const { node, snapshots, budget } = await setUp();
+  const paths = ['old', 'new'].map((name) => quarantinePaths(node.dataDir, name).sibling);
+  for (const path of paths) createFile(join(path, 'member', 'snap', 'db'));
+  const endedAt = new Date(node.nowMs).toISOString();
+  node.healState = { history: paths.map((path) => ({ quarantines: [path], endedAt })) };
+  void snapshots.task.run('taking a snapshot', () => new Promise(() => {}));
+  await budget.enforceOnDataDisk();
+  expect(paths.map((path) => existsSync(path))).toEqual([false, true]);
+});

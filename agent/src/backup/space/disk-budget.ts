@@ -6,6 +6,7 @@ import {
   etcdReserveBytes,
   formatBytes,
   historyIdOf,
+  type MemberSpec,
   type StoredSnapshot,
   snapshotReserveBytes,
 } from '@etcd-agent/protocol';
@@ -69,16 +70,7 @@ export class DiskBudget implements SpaceBudget {
   ): Promise<void> {
     const assessment = this.healer.lastAssessment();
     if (assessment === undefined || this.isReserveInUse(assessment)) return;
-    const { spec, observed } = assessment;
-    const { planned } = this;
-    const atMs = this.host.clock.monotonicMs();
-    const isRecent = atMs - planned.atMs < intervalMs && spec.generation === planned.generation;
-    if (moment === 'idle' && isRecent && planned.dbSizeBytes > 0) return;
-    // A member that has lost its data needs space for the leader's.
-    const leaderBytes =
-      observed.cluster.kind === 'known' ? observed.cluster.leaderDbBytes : planned.dbSizeBytes;
-    const dbSizeBytes = observed.own.kind === 'answers' ? observed.own.dbSizeBytes : leaderBytes;
-    this.planned = { atMs, generation: spec.generation, dbSizeBytes };
+    if (!this.beginRound(assessment, moment === 'idle')) return;
     try {
       await this.remove(await this.plan(assessment, stored, moment === 'beforeSnapshot'));
     } catch (error) {
@@ -86,13 +78,32 @@ export class DiskBudget implements SpaceBudget {
     }
   }
 
+  /** Replaces `enforce` while the snapshot directory is unavailable, because a repair may be waiting for disk space. */
+  async enforceOnDataDisk(): Promise<void> {
+    const assessment = this.healer.lastAssessment();
+    if (assessment === undefined || isMemberUsingReserve(assessment)) return;
+    if (!this.beginRound(assessment, true)) return;
+    const items = await this.planDataDisk(assessment, await this.listQuarantines(assessment.spec));
+    if (!isMemberUsingReserve(this.healer.lastAssessment() ?? assessment)) await this.removeEach(items);
+  }
+
+  /** Returns false if the previous plan is recent enough. */
+  private beginRound({ spec, observed }: HealAssessment, isIdle: boolean): boolean {
+    const { planned } = this;
+    const atMs = this.host.clock.monotonicMs();
+    const isRecent = atMs - planned.atMs < intervalMs && spec.generation === planned.generation;
+    if (isIdle && isRecent && planned.dbSizeBytes > 0) return false;
+    // A member that has lost its data needs space for the leader's.
+    const leaderBytes =
+      observed.cluster.kind === 'known' ? observed.cluster.leaderDbBytes : planned.dbSizeBytes;
+    const dbSizeBytes = observed.own.kind === 'answers' ? observed.own.dbSizeBytes : leaderBytes;
+    this.planned = { atMs, generation: spec.generation, dbSizeBytes };
+    return true;
+  }
+
   /** Space that is taken only for a while must not cost any history. */
-  private isReserveInUse({ spec, observed }: HealAssessment): boolean {
-    const isCopying =
-      (isEtcdRunning(observed) && observed.data.busy !== '') ||
-      observed.journal?.joining === true ||
-      isAnyDefragmenting(observed);
-    return isCopying || spec.hold !== undefined || this.snapshots.task.current !== undefined;
+  private isReserveInUse(assessment: HealAssessment): boolean {
+    return isMemberUsingReserve(assessment) || this.snapshots.task.current !== undefined;
   }
 
   private async plan(
@@ -104,18 +115,12 @@ export class DiskBudget implements SpaceBudget {
     const { dbSizeBytes } = this.planned;
     const { snapshots: policy, etcd } = spec;
     const store = await this.snapshots.store();
-    const dataDevice = await deviceOf(files, etcd.dataDir);
-    const isShared = dataDevice === (await deviceOf(files, store.directory));
-    const quarantines: RemovableDiskItem[] = [];
-    // Deleting a WAL on a separate disk frees nothing here.
-    for (const item of await quarantineDiskItems(this.host, spec))
-      if ((await deviceOf(files, item.path)) === dataDevice) quarantines.push(item);
-      else if (item.retention === 'expired') quarantines.push({ ...item, bytes: 0 });
+    const isShared = (await deviceOf(files, etcd.dataDir)) === (await deviceOf(files, store.directory));
+    const quarantines = await this.listQuarantines(spec);
 
     const etcdBytes = etcdReserveBytes(dbSizeBytes);
-    const isServing = observed.own.kind === 'answers' && observed.own.healthy;
     const needs: FreeSpaceRequirements = {
-      isClusterDown: !isServing && observed.cluster.kind !== 'known',
+      isClusterDown: isClusterDown(observed),
       etcdBytes: isShared ? etcdBytes : 0,
       archiveBytes: policy?.continuous ? etcdBytes + policy.minFreeBytes : 0,
       snapshotBytes: policy ? snapshotReserveBytes(dbSizeBytes, policy.minFreeBytes) : 0,
@@ -147,27 +152,62 @@ export class DiskBudget implements SpaceBudget {
     };
     this.shortRetention = policy ? retentionShortfall(policy, space) : null;
     if (isShared) return [...plan.remove];
-    const dataNeeds = { ...needs, etcdBytes, archiveBytes: 0, snapshotBytes: 0, isSnapshotStarting: false };
-    return [
-      ...plan.remove,
-      ...planDiskCleanup(await files.freeBytes(etcd.dataDir), quarantines, dataNeeds).remove,
-    ];
+    return [...plan.remove, ...(await this.planDataDisk({ spec, observed }, quarantines))];
+  }
+
+  private async planDataDisk(
+    { spec, observed }: Pick<HealAssessment, 'spec' | 'observed'>,
+    quarantines: readonly RemovableDiskItem[],
+  ): Promise<readonly RemovableDiskItem[]> {
+    return planDiskCleanup(await this.host.files.freeBytes(spec.etcd.dataDir), quarantines, {
+      isClusterDown: isClusterDown(observed),
+      etcdBytes: etcdReserveBytes(this.planned.dbSizeBytes),
+      archiveBytes: 0,
+      snapshotBytes: 0,
+      isSnapshotStarting: false,
+    }).remove;
+  }
+
+  private async listQuarantines(spec: MemberSpec): Promise<RemovableDiskItem[]> {
+    const { files } = this.host;
+    const dataDevice = await deviceOf(files, spec.etcd.dataDir);
+    const quarantines: RemovableDiskItem[] = [];
+    // Deleting a WAL on a separate disk frees nothing here.
+    for (const item of await quarantineDiskItems(this.host, spec))
+      if ((await deviceOf(files, item.path)) === dataDevice) quarantines.push(item);
+      else if (item.retention === 'expired') quarantines.push({ ...item, bytes: 0 });
+    return quarantines;
   }
 
   private async remove(items: readonly RemovableDiskItem[]): Promise<void> {
     const assessment = this.healer.lastAssessment();
     if (items.length === 0 || assessment === undefined || this.isReserveInUse(assessment)) return;
-    await this.snapshots.task.run('freeing disk space', async () => {
-      for (const { kind, path, bytes, retention, remove } of items) {
-        await (kind === 'log' ? this.archiver.whileStopped(remove) : remove());
-        const what = kind === 'log' ? `the oldest part of ${path}` : path;
-        const reason = retention === 'expired' ? 'it has expired' : 'disk space is low';
-        await this.healer.events.record(
-          'done',
-          'diskBudget',
-          `deleted ${what} (${formatBytes(bytes)}), because ${reason}`,
-        );
-      }
-    });
+    await this.snapshots.task.run('freeing disk space', () => this.removeEach(items));
   }
+
+  private async removeEach(items: readonly RemovableDiskItem[]): Promise<void> {
+    for (const { kind, path, bytes, retention, remove } of items) {
+      await (kind === 'log' ? this.archiver.whileStopped(remove) : remove());
+      const what = kind === 'log' ? `the oldest part of ${path}` : path;
+      const reason = retention === 'expired' ? 'it has expired' : 'disk space is low';
+      await this.healer.events.record(
+        'done',
+        'diskBudget',
+        `deleted ${what} (${formatBytes(bytes)}), because ${reason}`,
+      );
+    }
+  }
+}
+
+function isClusterDown({ own, cluster }: HealAssessment['observed']): boolean {
+  const isServing = own.kind === 'answers' && own.healthy;
+  return !isServing && cluster.kind !== 'known';
+}
+
+function isMemberUsingReserve({ spec, observed }: HealAssessment): boolean {
+  const isCopying =
+    (isEtcdRunning(observed) && observed.data.busy !== '') ||
+    observed.journal?.joining === true ||
+    isAnyDefragmenting(observed);
+  return isCopying || spec.hold !== undefined;
 }

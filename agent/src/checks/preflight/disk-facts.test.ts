@@ -1,9 +1,9 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { linuxFiles } from '@etcd-agent/platform';
+import { linuxFiles, unmountedInFstab } from '@etcd-agent/platform';
 import { expect, it, onTestFinished, test } from 'vitest';
-import { diskFacts, unmountedInFstab } from './disk-facts.js';
+import { diskFacts } from './disk-facts.js';
 
 function host() {
   const home = mkdtempSync(join(tmpdir(), 'disk-facts-'));

@@ -1,6 +1,6 @@
 /** Checks that a proposed data or WAL directory is accessible, and measures its free space and fsync latency. */
 import { isWalSegment } from '@etcd-agent/etcd';
-import { firstForbiddenDirectory } from '@etcd-agent/platform';
+import { firstForbiddenDirectory, unmountedInFstab } from '@etcd-agent/platform';
 import type { AgentMethods, PreflightFacts, RpcParams, RpcResult } from '@etcd-agent/protocol';
 import { type AgentHost, etcdAccount } from '../../host/agent-host.js';
 import { explainInaccessible } from '../../host/inaccessible-path.js';
@@ -71,13 +71,4 @@ export async function walFacts(
       : undefined;
   if (closed !== undefined) return { kind: 'closed', path: closed };
   return { kind: 'usable', disk: await diskFacts(host, walDir, 'walDir') };
-}
-
-/** Returns a mount point in fstab that contains `path` and lies below the mount that currently holds `path`. */
-export function unmountedInFstab(fstab: string, path: string, mounted: string): string | undefined {
-  const isWithin = (inner: string, outer: string) => `${inner}/`.startsWith(`${outer.replace(/\/$/, '')}/`);
-  return fstab
-    .split('\n')
-    .flatMap((line) => /^\s*[^#\s]\S*\s+(\/\S*?)\/?\s/.exec(line)?.[1] ?? [])
-    .find((point) => point !== mounted && isWithin(path, point) && isWithin(point, mounted));
 }

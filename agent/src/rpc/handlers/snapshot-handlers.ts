@@ -41,8 +41,10 @@ export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
     return withWarnings ? { defect, warnings } : { defect };
   },
   'disk.budget': (_params, context) => unlessStalled(context, context.budget.view()),
-  'disk.capacity': ({ dataDir, snapshotDir }, { host }) =>
-    readDiskCapacity(host.files, dataDir, snapshotDir ?? host.paths.snapshotsDir),
+  'disk.capacity': ({ dataDir, snapshotDir }, { host, snapshotDirectory }) =>
+    snapshotDirectory.including(snapshotDir, () =>
+      readDiskCapacity(host.files, dataDir, snapshotDir ?? host.paths.snapshotsDir),
+    ),
   'snapshot.progress': (_params, { snapshots }) => snapshots.progress(),
   'snapshot.begin': (file, { snapshots }) => snapshots.beginUpload(file),
   'snapshot.piece': (piece, { snapshots }) => snapshots.receivePiece(piece),

@@ -63,7 +63,10 @@ const unexplainedMsMin = 60_000;
 
 /** The agents do not use the peer ports, so a fault that affects only those leaves them with nothing to report. */
 function isRaftBlocked({ view, waiting, repair }: HealStatus): boolean {
-  const isUnexplained = view.etcd === 'unhealthy' && waiting.length === 0 && repair === null;
+  const causes = waiting.filter(
+    ({ rule }) => rule !== 'snapshotsLeftBehind' && rule !== 'snapshotDirUnavailable',
+  );
+  const isUnexplained = view.etcd === 'unhealthy' && causes.length === 0 && repair === null;
   return (
     isUnexplained && view.etcdForMs >= unexplainedMsMin && view.sights.some(({ etcd }) => etcd === 'healthy')
   );

@@ -145,6 +145,8 @@ const healingTitles: Record<WaitRule, string> = {
   foreignData: "The data is another cluster's",
   adoptMember: "The data is another member's",
   diskStalled: 'A disk stalled',
+  snapshotDirUnavailable: 'The snapshot directory is unavailable',
+  snapshotsLeftBehind: 'Snapshots remain in a previous directory',
   hostCloned: 'A clone of the host is running',
   stateFileDamaged: 'A state file is damaged',
   restoreFiles: "etcd's files were changed",

@@ -11,6 +11,7 @@ import { setImmediate } from 'node:timers/promises';
 import { allocatePage } from './buffers.js';
 import { asFileError, errnoOf, missingAsUndefined } from './file-error.js';
 import { syncDirectory } from './fsync.js';
+import { gatedOpen, isGated } from './gate/file-gate.js';
 import { openForReading } from './unnamed-file.js';
 
 const blockMsMax = 20;
@@ -29,7 +30,7 @@ export function appendAt(
 ): Promise<number> {
   return asFileError('write', path, async () => {
     const flags = constants.O_RDWR | constants.O_CREAT | constants.O_NOFOLLOW;
-    const handle = await open(path, flags, 0o600);
+    const handle = await gatedOpen(path, () => open(path, flags, 0o600));
     try {
       const { size } = await handle.stat();
       if (size !== offset) return size;
@@ -54,20 +55,21 @@ export function appendAt(
 
 export function syncFile(path: string): Promise<void> {
   return asFileError('write', path, async () => {
-    const handle = await open(path, 'r');
+    const handle = await gatedOpen(path, () => open(path, 'r'));
     await handle.datasync().finally(() => handle.close());
   });
 }
 
 /**
  * Opens a file for many small reads. They are synchronous, because the thread pool would take longer than a read, but they
- * regularly yield to the event loop.
+ * regularly yield to the event loop. A file behind the gate is read asynchronously, because its mount can hang.
  */
 export async function withFileReader<T>(
   path: string,
   use: (readAt: (offset: number, length: number) => Promise<Uint8Array>) => Promise<T>,
 ): Promise<T> {
   const handle = await asFileError('read', path, () => openForReading(path));
+  const mayHang = isGated(path);
   let yieldedMs = performance.now();
   return use(async (offset, length) => {
     if (performance.now() - yieldedMs > blockMsMax) {
@@ -75,6 +77,7 @@ export async function withFileReader<T>(
       yieldedMs = performance.now();
     }
     const buffer = allocatePage(length);
+    if (mayHang) return buffer.subarray(0, (await handle.read(buffer, 0, length, offset)).bytesRead);
     return buffer.subarray(0, readSync(handle.fd, buffer, 0, length, offset));
   }).finally(() => handle.close());
 }

@@ -87,6 +87,15 @@ export function isWithinDirectory(path: string, directory: string): boolean {
   return path === directory || path.startsWith(directory === '/' ? '/' : `${directory}/`);
 }
 
+/** Returns a mount point in fstab that contains `path` and lies below the mount that currently holds `path`. */
+export function unmountedInFstab(fstab: string, path: string, mounted: string): string | undefined {
+  const isWithin = (inner: string, outer: string) => `${inner}/`.startsWith(`${outer.replace(/\/$/, '')}/`);
+  return fstab
+    .split('\n')
+    .flatMap((line) => /^\s*[^#\s]\S*\s+(\/\S*?)\/?\s/.exec(line)?.[1] ?? [])
+    .find((point) => point !== mounted && isWithin(path, point) && isWithin(point, mounted));
+}
+
 /**
  * Finds the UUID of the mount's block device by scanning `directory` (normally /dev/disk/by-uuid). Returns undefined if
  * no symlink there points to the device.

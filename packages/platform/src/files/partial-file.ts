@@ -7,6 +7,7 @@ import { type FileHandle, link, lstat, open, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { asFileError, FileError, missingAsUndefined } from './file-error.js';
 import { syncDirectory } from './fsync.js';
+import { gatedCall, gatedOpen } from './gate/file-gate.js';
 
 /** Size of each disk write. Two buffers of this size are kept in memory. */
 const blockBytes = 1024 * 1024;
@@ -40,9 +41,9 @@ export class PartialFile {
    */
   static begin(part: string, onBlock: (bytes: Uint8Array) => void = () => {}): Promise<PartialFile> {
     return asFileError('write', part, async () => {
-      await unlink(part).catch(missingAsUndefined);
+      await gatedCall(part, () => unlink(part)).catch(missingAsUndefined);
       const flags = constants.O_RDWR | constants.O_CREAT | constants.O_EXCL | constants.O_NOFOLLOW;
-      return new PartialFile(part, await open(part, flags, 0o600), onBlock);
+      return new PartialFile(part, await gatedOpen(part, () => open(part, flags, 0o600)), onBlock);
     });
   }
 
@@ -50,7 +51,8 @@ export class PartialFile {
   static resume(part: string, bytes: number, onBlock: (bytes: Uint8Array) => void): Promise<PartialFile> {
     if (bytes === 0) return PartialFile.begin(part, onBlock);
     return asFileError('write', part, async () => {
-      const file = new PartialFile(part, await open(part, constants.O_RDWR | constants.O_NOFOLLOW), onBlock);
+      const handle = await gatedOpen(part, () => open(part, constants.O_RDWR | constants.O_NOFOLLOW));
+      const file = new PartialFile(part, handle, onBlock);
       file.written = bytes;
       return file;
     });
@@ -103,13 +105,17 @@ export class PartialFile {
   /** Removes the partial file. Never rejects. */
   async discard(): Promise<void> {
     await Promise.allSettled([this.writing, this.syncing]);
-    if (await this.ownsPath().catch(() => false)) await unlink(this.part).catch(() => {});
+    if (await this.ownsPath().catch(() => false))
+      await gatedCall(this.part, () => unlink(this.part)).catch(() => {});
     await this.handle.close().catch(() => {});
   }
 
   /** Whether the temporary path still refers to the file that we opened. False if another writer has replaced the file. */
   private async ownsPath(): Promise<boolean> {
-    const [own, atPath] = await Promise.all([this.handle.stat(), lstat(this.part)]);
+    const [own, atPath] = await Promise.all([
+      this.handle.stat(),
+      gatedCall(this.part, () => lstat(this.part)),
+    ]);
     return own.ino === atPath.ino && own.dev === atPath.dev;
   }
 

@@ -8,6 +8,7 @@ import { type FileHandle, open, stat, unlink } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import { asFileError } from './file-error.js';
+import { gatedOpen } from './gate/file-gate.js';
 
 export interface UnnamedFile {
   /** Identifies the file to this module until `close` is called. It does not exist for `node:fs` or other processes. */
@@ -66,7 +67,7 @@ export function createUnnamedFile(directory: string): Promise<UnnamedFile> {
 
 export async function openForReading(path: string): Promise<ReadableFile> {
   const shared = unnamedFiles.get(path);
-  if (shared === undefined) return open(path, 'r');
+  if (shared === undefined) return gatedOpen(path, () => open(path, 'r'));
   let cursor = 0;
   return {
     fd: shared.handle.fd,

@@ -1,5 +1,6 @@
 /** Measures CPU and disk usage for the metrics. Nothing here starts a program, and systeminformation loads on demand. */
 import { realpath, statfs } from 'node:fs/promises';
+import { gatedCall } from '../files/gate/file-gate.js';
 import { type Mount, mountAt, readMounts } from '../files/mounts.js';
 import { nearestExistingPath } from '../files/path-status.js';
 
@@ -29,14 +30,14 @@ export async function diskOperations(): Promise<{ reads: number; writes: number 
 
 /** Measures the file system that contains `path`. Falls back to statfs if fsSize is unsafe or omits the file system. */
 export async function volumeSpace(path: string): Promise<{ sizeBytes: number; availableBytes: number }> {
-  const existing = await realpath(await nearestExistingPath(path));
+  const existing = await gatedCall(path, async () => realpath(await nearestExistingPath(path)));
   const device = deviceForFsSize(await readMounts(), existing);
   if (device !== undefined) {
     const { fsSize } = await import('systeminformation/linux/fs-size');
     const found = (await fsSize([device])).find(({ fs }) => fs === device);
     if (found !== undefined) return { sizeBytes: found.size, availableBytes: found.available };
   }
-  const { blocks, bavail, bsize } = await statfs(existing);
+  const { blocks, bavail, bsize } = await gatedCall(path, () => statfs(existing));
   return { sizeBytes: blocks * bsize, availableBytes: bavail * bsize };
 }
 

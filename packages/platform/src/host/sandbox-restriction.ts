@@ -1,5 +1,6 @@
 /** Inspects this process's mounts to detect whether its systemd sandbox restricts access to a path. */
 import { readFile, realpath } from 'node:fs/promises';
+import { gatedCall } from '../files/gate/file-gate.js';
 import { isWithinDirectory } from '../files/mounts.js';
 import { nearestExistingPath } from '../files/path-status.js';
 
@@ -14,7 +15,7 @@ export interface SandboxRestriction {
 
 /** Returns the systemd sandbox setting that restricts access to the path, or undefined if there is none. */
 export async function sandboxRestrictionOn(path: string): Promise<SandboxRestriction | undefined> {
-  const resolvedPath = await realpath(await nearestExistingPath(path));
+  const resolvedPath = await gatedCall(path, async () => realpath(await nearestExistingPath(path)));
   return findSandboxRestriction(await readFile('/proc/self/mountinfo', 'utf8'), resolvedPath);
 }
 

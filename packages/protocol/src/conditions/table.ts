@@ -82,6 +82,9 @@ export const raisedConditions = {
   dependentUnits: blocked,
   // Concerns other nodes. Outages during planned work are not counted, so nothing mutes it.
   repeatedOutages: { ...certain, webhook: 'repeatedOutages', alert: 'EtcdRepeatedOutages', alertDelay: '5m' },
+  snapshotDirUnavailable: { ...blocked, ...certain, webhook: 'snapshotDirUnavailable' },
+  // Only a note, because new snapshots are not affected.
+  snapshotsLeftBehind: automatic,
   backupDamaged,
   // Lasts for an hour, so that the alert fires. It degrades the cluster only if the damage keeps recurring.
   backupReplaced: { ...backupDamaged, statusDelayMs: 3 * 3_600_000 },

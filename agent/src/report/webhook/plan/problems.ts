@@ -75,6 +75,10 @@ const checks: Readonly<Record<ProblemType, (facts: ProblemInputs) => Check>> = {
   dataAtRisk: fromWaits('dataAtRisk', (node) => `${node} reports damaged or conflicting data`),
   backupDamaged: fromWaits('backupDamaged', (node) => `a backup on ${node} is damaged or has wrong data`),
   fileDamaged: fromWaits('fileDamaged', (node) => `the agent on ${node} has a damaged file`),
+  snapshotDirUnavailable: fromWaits(
+    'snapshotDirUnavailable',
+    (node) => `${node} cannot use its snapshot directory`,
+  ),
   restoreUnfinished: unfinishedRestore,
   rolledBack: fromWaits(
     'rolledBack',

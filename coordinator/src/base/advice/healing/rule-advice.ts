@@ -257,6 +257,18 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
     cause: 'a wrong or damaged backup was replaced within the last hour; the disk or memory may be failing',
     next: ({ node }) => [`on ${node}: journalctl -k -p warning`],
   },
+  snapshotDirUnavailable: {
+    cause:
+      'the snapshot directory is full, unmounted or not responding, so no backups are saved there; healing continues',
+    next: ({ node, evidence }) => [`on ${node}: ${evidence?.remedy ?? 'etcd-agent status'}`],
+  },
+  snapshotsLeftBehind: {
+    cause:
+      'snapshots.dir has changed, and the snapshots in the previous directory are neither listed nor pruned',
+    next: ({ node, evidence }) => [
+      `delete those snapshots, or move them on ${node}: ${evidence?.remedy ?? 'etcd-agent status   # names the directory'}`,
+    ],
+  },
   diskStalled: {
     cause: 'the storage has stopped responding, or a backup tool has frozen the file system',
     next: ({ node, evidence }) => [

@@ -46,6 +46,7 @@ import {
   checkAlarms,
   checkDiskBudgets,
   checkDiskSpace,
+  checkLeftSnapshots,
   checkMissedQuota,
   checkNearQuota,
 } from './storage.js';
@@ -76,6 +77,7 @@ export const statusChecks: readonly StatusCheck[] = [
   checkLatency,
   checkDiskSpace,
   checkConditions,
+  checkLeftSnapshots,
   checkCrashes,
   checkAuthDrift,
   checkTrust,

@@ -82,6 +82,14 @@ export function checkDiskSpace({ healing }: ClusterSummary): Finding {
   return { json: { lowDisks } };
 }
 
+/** `checkBlockedRepairs` adds the advice. */
+export function checkLeftSnapshots({ healing }: ClusterSummary): Finding {
+  const lines = healing.flatMap(({ node, waiting }) =>
+    waiting.filter(({ rule }) => rule === 'snapshotsLeftBehind').map(({ reason }) => `${node}: ${reason}`),
+  );
+  return { lines };
+}
+
 export function checkDiskBudgets({ facts }: ClusterSummary): Finding {
   const diskBudgets = facts.agents.reports.flatMap(({ node, diskBudget }) =>
     diskBudget ? [{ node, ...diskBudget }] : [],

@@ -46,21 +46,21 @@ export function healingFindings(
   const dataDir = context.nodeAddresses.find(({ name }) => name === node)?.dataDir;
   return adviceForNode({ ...context, node, dataDir }, status, tlsRemedy)
     .filter(({ situation }) => situation !== 'repeatedOutages')
-    .map((advice) => warning(node, advice));
+    .map((advice) => adviceFinding(node, advice));
 }
 
 /** Agents report the outages of other nodes, so each finding belongs to the affected node. */
 export function outageFindings(statuses: readonly HealStatus[]): PreflightFinding[] {
   const nodes = new Set(nodesWithRepeatedOutages(statuses.flatMap(({ waiting }) => waiting)));
-  return [...nodes].map((node) => warning(node, adviceForSituation('repeatedOutages', { node })));
+  return [...nodes].map((node) => adviceFinding(node, adviceForSituation('repeatedOutages', { node })));
 }
 
-function warning(node: string, advice: Advice): PreflightFinding {
+function adviceFinding(node: string, advice: Advice): PreflightFinding {
   const next = adviceStepTexts(advice, 'check').join('\n');
   return {
     node,
     check: ['access', 'accessDenied'].includes(advice.situation) ? 'access' : 'healing',
-    result: 'warn',
+    result: advice.situation === 'snapshotDirUnavailable' ? 'fail' : 'warn',
     message: advice.cause,
     ...(next === '' ? {} : { next }),
   };

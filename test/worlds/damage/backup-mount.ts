@@ -1,0 +1,73 @@
+/** A backup mount that only the agents see. It is in a private mount namespace, so it cannot block other programs. */
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { TestCluster } from '../../support/index.js';
+
+export class BackupMount {
+  path = '';
+  private fuse: number | undefined;
+
+  private constructor(private readonly holder: ChildProcess) {}
+
+  static async create(): Promise<BackupMount> {
+    const holder = spawn('unshare', ['--mount', '--propagation', 'private', 'sh', '-c', 'echo; read _']);
+    await once(holder.stdout, 'data');
+    return new BackupMount(holder);
+  }
+
+  /** Call this before the agents start. */
+  attach({ dir, nodes }: TestCluster): void {
+    this.path = join(dir, 'mnt');
+    mkdirSync(this.path);
+    this.shell('mkdir "$1.disk" && mount -t tmpfs -o size=2g,mode=755 backups "$1.disk"');
+    this.mount();
+    for (const node of nodes) {
+      const wrapper = join(dir, `${node.name}-agent`);
+      const command = `nsenter --mount --target ${this.holder.pid} '${process.execPath}' '${node.agentProgram}'`;
+      writeFileSync(wrapper, `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 });
+      node.agentProgram = wrapper;
+    }
+  }
+
+  mount(): void {
+    this.shell('mount --bind "$1.disk" "$1"');
+  }
+
+  unmount(): void {
+    this.shell('umount --no-canonicalize -i -l "$1"');
+  }
+
+  /** Covers the mount with a FUSE file system that has no server. */
+  hang(): void {
+    this.fuse = openSync('/dev/fuse', 'r+');
+    this.shell(
+      'mount --no-canonicalize -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0,allow_other hung "$1"',
+    );
+  }
+
+  resume(): void {
+    if (this.fuse === undefined) return;
+    // This fails all pending requests, also if the test process is killed.
+    closeSync(this.fuse);
+    this.fuse = undefined;
+    this.unmount();
+  }
+
+  /** Runs a script in the namespace. `$1` is the mount point. */
+  shell(script: string): string {
+    const enter = ['--mount', '--target', String(this.holder.pid)];
+    return execFileSync('nsenter', [...enter, 'sh', '-c', script, 'sh', this.path], {
+      stdio: ['ignore', 'pipe', 'pipe', this.fuse ?? 'ignore'],
+      encoding: 'utf8',
+      timeout: 60_000,
+      killSignal: 'SIGKILL',
+    });
+  }
+
+  close(): void {
+    this.holder.stdin?.end();
+    if (this.fuse !== undefined) closeSync(this.fuse);
+  }
+}
