@@ -109,9 +109,18 @@ describe.runIf(needs('root') && existsSync('/dev/fuse'))('the backup mount', { t
   test('is replaced by another directory: status reports the earlier snapshots until its advice is followed', async () => {
     const [name] = /\S+\.snapshot\.db/.exec(mount.shell('ls "$1/etcd"'))!;
     await applySchedule(`${dir}-new`, '1h');
-    await expectReported(`the previous snapshot directory ${dir} still has`);
-    mount.shell(/move them on etcd\d: (.*)/.exec((await run('status')).text)![1]!);
-    await statusText().not.toContain('previous snapshot directory');
+    await statusText().toContain(`the previous snapshot directory ${dir} still has`);
+    const followed = new Set<string>();
+    const followAdvice = async () => {
+      const { text } = await run('status');
+      const command = /move them on etcd\d: (.*)/.exec(text)?.[1];
+      if (command !== undefined && !followed.has(command)) {
+        mount.shell(command);
+        followed.add(command);
+      }
+      return !text.includes('previous snapshot directory');
+    };
+    await waitFor('the report to end', followAdvice, waitMs, 1_000);
     expect((await run('snapshot', 'list')).text).toContain(name);
   });
 

@@ -1,7 +1,8 @@
 import { execSync } from 'node:child_process';
-import { mkdirSync, readdirSync, symlinkSync } from 'node:fs';
+import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type DirectoryProbe, linuxFiles, systemClock } from '@etcd-agent/platform';
+import { historyIdOf } from '@etcd-agent/protocol';
 import { expect, test, vi } from 'vitest';
 import { ActiveConditions } from '../../heal/active-conditions.js';
 import { BackupNode } from '../testing/backup-node.js';
@@ -10,6 +11,7 @@ import { SnapshotDirectoryWatch } from './directory-watch.js';
 function setUp() {
   const node = new BackupNode();
   mkdirSync(node.host.paths.stateDir, { recursive: true });
+  node.host.store.identity = async () => undefined;
   const mountPoint = join(node.directory, 'mnt');
   const dir = join(mountPoint, 'etcd');
   const mounted = { kind: 'responds', path: dir, mountPoint, freeBytes: 1024 ** 3 } as const;
@@ -92,7 +94,16 @@ test("snapshots in a previous directory are reported until they are moved, and a
   expect(await check()).toEqual([]);
   expect(readdirSync(dir)).toContain(name);
   expect(readdirSync(dir)).not.toContain(foreign.name);
+
+  const setHistory = (history: string) =>
+    writeFileSync(
+      join(dir, name.replace('snapshot.db', 'owner.json')),
+      JSON.stringify({ node: node.spec.node, history }),
+    );
+  setHistory(historyIdOf(node.spec.cluster));
   expect(await check(`${dir}2`)).toEqual([expect.stringContaining(`${dir} still has 1 of`)]);
+  setHistory('of a cluster with the same name');
+  expect(await check(`${dir}2`)).toEqual([]);
 });
 
 test('another path to the same directory leaves nothing behind', async () => {

@@ -12,13 +12,12 @@ import type { AgentHost } from '../../host/agent-host.js';
 import { Loop } from '../../host/loop.js';
 import { DirectoryGate } from './directory-gate.js';
 import { inspectDirectory } from './inspect-directory.js';
-import { findLeftSnapshots } from './previous-directories.js';
+import { findLeftSnapshots, remedyCharsMax } from './previous-directories.js';
 
 /** The disk budget reports a smaller shortage. */
 const freeBytesMin = 1024 ** 2;
-/** The protocol's limits for a reason and for one item of evidence. */
+/** The protocol's limit. */
 const reasonCharsMax = 1_000;
-const remedyCharsMax = 500;
 
 export class SnapshotDirectoryWatch {
   readonly gate: DirectoryGate;
@@ -33,7 +32,7 @@ export class SnapshotDirectoryWatch {
   private uncover: () => void = () => {};
 
   constructor(
-    private readonly host: Pick<AgentHost, 'files' | 'paths' | 'clock' | 'store' | 'log'>,
+    private readonly host: Pick<AgentHost, 'files' | 'paths' | 'clock' | 'store' | 'heal' | 'log'>,
     private readonly healer: Pick<Healer, 'conditions' | 'events'>,
     probe = probeDirectory,
   ) {
@@ -109,8 +108,7 @@ export class SnapshotDirectoryWatch {
 
   async checkPrevious(): Promise<void> {
     const { host, spec, path } = this;
-    const left =
-      spec && (await findLeftSnapshots(host, spec.cluster.name, path, (...args) => this.including(...args)));
+    const left = spec && (await findLeftSnapshots(host, spec, path, (...args) => this.including(...args)));
     await this.report('snapshotsLeftBehind', left);
   }
 

@@ -1,14 +1,20 @@
 /** Finds the snapshots that a change of `snapshots.dir` has left behind. The agent neither moves nor prunes them. */
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { FileError, type Files, ignoreErrors, missingAsUndefined, shellWord } from '@etcd-agent/platform';
-import { clusterFromSnapshotName } from '@etcd-agent/protocol';
+import { FileError, ignoreErrors, missingAsUndefined, shellWord } from '@etcd-agent/platform';
+import type { MemberSpec } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import type { AgentHost } from '../../host/agent-host.js';
 import { StateFile } from '../../host/state/state-file.js';
+import { Layouts } from '../snapshots/layout/layouts.js';
+import { SnapshotStore } from '../snapshots/snapshot-store.js';
 
 /** Each directory that stays unreachable costs a probe. */
 const directoriesMax = 8;
+/** The protocol's limit for one item of evidence. */
+export const remedyCharsMax = 500;
+
+type Host = Pick<AgentHost, 'files' | 'paths' | 'store' | 'heal'>;
 
 export interface LeftSnapshots {
   readonly reason: string;
@@ -16,44 +22,54 @@ export interface LeftSnapshots {
 }
 
 /**
- * Records the current directory, and forgets the previous ones that have no more snapshots of the cluster.
+ * Records the current directory, and forgets the previous ones that have no more snapshots of this node.
  * @param including covers a directory with the gate during an action
  */
 export async function findLeftSnapshots(
-  { files, paths }: Pick<AgentHost, 'files' | 'paths'>,
-  cluster: string,
+  host: Host,
+  spec: MemberSpec,
   current: string,
   including: <T>(directory: string, act: () => Promise<T>) => Promise<T>,
 ): Promise<LeftSnapshots | undefined> {
+  const { files, paths } = host;
   const format = { schema: z.array(z.string()), onDamage: 'absent' } as const;
   const file = new StateFile(files, join(paths.stateDir, 'snapshot-directories.json'), format);
   const known = (await file.read()) ?? [paths.snapshotsDir];
   const kept = [current];
   let found: LeftSnapshots | undefined;
   for (const previous of known.filter((each) => each !== current).slice(0, directoriesMax)) {
-    const count = await including(previous, async () => {
-      const names = await listSnapshots(files, previous, cluster);
-      // Both paths may lead to one directory, or the operator may have copied the files.
-      const present = await listSnapshots(files, current, cluster);
-      return names.filter((name) => !present.includes(name)).length;
-    }).catch(ignoreErrors(FileError));
-    if (count === 0) continue;
+    const names = await including(previous, () => listLeft(host, spec, previous, current)).catch(
+      ignoreErrors(FileError),
+    );
+    if (names?.length === 0) continue;
     kept.push(previous);
-    if (count === undefined) continue;
-    const pattern = `${shellWord(join(previous, cluster))}-????????T??????Z-rev*`;
+    if (names === undefined) continue;
     found ??= {
-      reason: `the previous snapshot directory ${previous} still has ${count} of this cluster's snapshots`,
-      remedy: `mkdir -p ${shellWord(current)} && mv -n ${pattern} ${shellWord(current)}`,
+      reason: `the previous snapshot directory ${previous} still has ${names.length} of this node's snapshots`,
+      remedy: moveCommand(names, previous, current),
     };
   }
   if (!isDeepStrictEqual(kept, known)) await file.save(kept);
   return found;
 }
 
-/** A file without metadata was not saved by an agent. */
-async function listSnapshots(files: Files, directory: string, cluster: string): Promise<string[]> {
-  const names = (await files.list(directory).catch(missingAsUndefined)) ?? [];
-  return names
-    .filter((name) => name.endsWith('.db') && clusterFromSnapshotName(name) === cluster)
-    .filter((name) => names.includes(name.replace(/\.db$/, '.json')));
+/** A shared directory also has the snapshots of other nodes and clusters, which the advice must not touch. */
+async function listLeft(host: Host, spec: MemberSpec, previous: string, current: string): Promise<string[]> {
+  const layout = await new Layouts(host).at(previous, spec);
+  const own = await new SnapshotStore(host.files, previous, undefined, layout).list();
+  // Both paths may lead to one directory, or the operator may have copied the files.
+  const present = (await host.files.list(current).catch(missingAsUndefined)) ?? [];
+  return own.flatMap(({ name, origin }) => (origin === 'scheduled' && !present.includes(name) ? name : []));
+}
+
+/** Names as many snapshots as fit. The next report names the others. */
+function moveCommand(names: readonly string[], previous: string, current: string): string {
+  const target = shellWord(current);
+  let command = `mkdir -p ${target} && cd ${shellWord(previous)} && mv -n -t ${target}`;
+  for (const [at, name] of names.entries()) {
+    const longer = `${command} ${name.replace(/snapshot\.db$/, '*')}`;
+    if (at > 0 && longer.length > remedyCharsMax) break;
+    command = longer;
+  }
+  return command;
 }

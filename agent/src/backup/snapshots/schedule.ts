@@ -152,10 +152,11 @@ export class SnapshotSchedule {
     );
   }
 
-  async view(): Promise<SnapshotScheduleView | null> {
+  /** @param scope `inMemory` does not wait for the snapshot directory, which may be hung */
+  async view(scope: 'full' | 'inMemory' = 'full'): Promise<SnapshotScheduleView | null> {
     const policy = (await this.host.store.spec())?.snapshots;
     if (policy === undefined) return null;
-    const uncertain = await this.describeUncertain();
+    const uncertain = scope === 'full' ? await this.describeUncertain() : undefined;
     const now = uncertain === undefined ? this.activity : `${this.activity}; ${uncertain}`;
     return { policy, now: now.slice(0, 1_000), last: this.last };
   }

@@ -125,7 +125,10 @@ export function openMetricsCollector(sources: MetricSources): MetricsCollector {
         isChangePlanned: plannedChanges.isActive(),
         isDefragmenting: healer.maintenance.isDefragmenting,
         archive: sources.archiver.status() ?? undefined,
-        snapshot: { ageMs: schedule.ageMs(), isFailing: (await schedule.view())?.last?.ok === false },
+        snapshot: {
+          ageMs: schedule.ageMs(),
+          isFailing: (await schedule.view('inMemory'))?.last?.ok === false,
+        },
       });
     },
   };

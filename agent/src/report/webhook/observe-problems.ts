@@ -44,7 +44,7 @@ export function problemObserver(host: AgentHost, sources: Sources): () => Promis
       // An unreadable certificate must not silence the other checks. The healing rules report it.
       expiring = await expiringCertificates(host).catch(() => expiring);
     }
-    const last = (await schedule.view())?.last;
+    const last = (await schedule.view('inMemory'))?.last;
     const uploads = spec.s3 && (await uploader.status());
     const ageOf = (time: string) => observed.wallMs - Date.parse(time);
     return findClusterProblems({

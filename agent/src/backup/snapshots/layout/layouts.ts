@@ -44,6 +44,14 @@ export class Layouts {
     });
   }
 
+  /** For reading a directory other than the one in the spec. */
+  async at(directory: string, spec: MemberSpec): Promise<DirectoryLayout> {
+    const { files, paths } = this.host;
+    if (resolve(directory) === resolve(paths.snapshotsDir))
+      return new PrivateLayout(files, directory, spec.cluster.name);
+    return new SharedLayout(files, directory, spec, await this.ownerFor(spec));
+  }
+
   private async ownerFor(spec: MemberSpec): Promise<BackupOwner> {
     const { store, heal } = this.host;
     this.saved ??= await this.file().read();
