@@ -163,7 +163,7 @@ function defineTests(lab: Lab): void {
   });
 
   test('a deleted /etc/etcd is recreated with its owners and modes, without restarting etcd', async () => {
-    const listing = () => etcd0.must('sh', '-c', 'cd /etc/etcd && stat -c "%n %a %U:%G" . *');
+    const listing = () => etcd0.must('sh', '-c', 'cd /etc/etcd && stat -c "%n %a %U:%G" . etcd* peer*');
     const pid = await mainPid(etcd0, 'etcd');
     const files = await listing();
     // Simulates drop-ins written by another agent version.
@@ -173,7 +173,7 @@ function defineTests(lab: Lab): void {
     await etcd0.must('sh', '-c', `for each in ${dropIns}/*.conf; do echo '# older' >>$each; done`);
     await etcd0.must('rm', '-rf', '/etc/etcd');
     await pollUntil('the files are recreated', 30_000, async () => {
-      const { stdout } = await etcd0.run('sh', '-c', 'cd /etc/etcd && stat -c "%n %a %U:%G" . *');
+      const { stdout } = await etcd0.run('sh', '-c', 'cd /etc/etcd && stat -c "%n %a %U:%G" . etcd* peer*');
       return probeEquals(stdout.trimEnd(), files);
     });
     // The drop-ins are rewritten too, which must not restart etcd.

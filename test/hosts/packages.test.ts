@@ -209,13 +209,13 @@ function defineTests(lab: Lab): void {
   describe('agent removal', () => {
     test('removing the .deb leaves etcd running, with its configuration and certificates', async () => {
       const etcd = await mainPid(etcd0, 'etcd');
-      const conf = await etcd0.must('sh', '-c', 'sha256sum /etc/etcd/*');
+      const conf = await etcd0.must('sh', '-c', 'sha256sum /etc/etcd/*.*');
       expect(await etcd0.must('cat', dropIn)).toMatch(diskVerificationBlock);
       const output = await runSlowCommand(etcd0, 'apt-get', 'remove', '-y', '-q', 'etcd-agent');
       expect(output).toContain('etcd starts without an agent from now on');
       await expectRemoved(etcd0);
       expect(await mainPid(etcd0, 'etcd')).toBe(etcd);
-      expect(await etcd0.must('sh', '-c', 'sha256sum /etc/etcd/*')).toBe(conf);
+      expect(await etcd0.must('sh', '-c', 'sha256sum /etc/etcd/*.*')).toBe(conf);
       await etcd0.must('test', '-e', '/var/lib/etcd-agent/identity.json');
       await waitUntilHealthy(lab);
     });

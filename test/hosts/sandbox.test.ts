@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { StoredSnapshot } from '@etcd-agent/protocol';
 import { beforeAll, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
+import { isPlanted } from '../support/foreign-files.js';
 import { runsCase } from '../support/rotating-cases.js';
 import { needs } from '../tools/needs.js';
 import { agentFromPackage, type LabHost } from './lab/host.js';
@@ -194,7 +195,9 @@ function defineTests(lab: Lab): void {
 
   test('the killed test restores leave no files behind, and only root can read the snapshots', async () => {
     const others = () =>
-      readdirSync(host.path(snapshots)).filter((name) => !/\.(snapshot\.(db|json)|owner\.json)$/.test(name));
+      readdirSync(host.path(snapshots)).filter(
+        (name) => !isPlanted(name) && !/\.(snapshot\.(db|json)|owner\.json)$/.test(name),
+      );
     await expect.poll(others, pollOptions).toEqual([expect.stringMatching(/^\.etcd-agent-etcd0-/)]);
     const workFiles = () => readdirSync(host.path(`${snapshots}/${others()[0]}`));
     await expect.poll(workFiles, pollOptions).toEqual(['incoming', 'log', 'tested.json']);

@@ -105,7 +105,9 @@ describe.runIf(!hasBucket || needs('s3'))(`etcd ${version}`, () => {
       warnings: [expect.stringContaining('missing')],
     });
     for (const { stateDir } of cluster.nodes)
-      expect(readdirSync(join(stateDir, 'snapshots')).join()).not.toMatch(/log-|replayed|received|trial/);
+      expect(readdirSync(join(stateDir, 'snapshots'), { recursive: true }).join()).not.toMatch(
+        /log-|replayed|received|work\/trial/,
+      );
   });
 
   test('a segment that is damaged on every host is never skipped', async () => {
@@ -116,8 +118,8 @@ describe.runIf(!hasBucket || needs('s3'))(`etcd ${version}`, () => {
   });
 
   test('restore --until end returns every acknowledged write from quarantined WALs', async () => {
-    for (const node of cluster.nodes.slice(1))
-      renameSync(hiddenData(node), `${node.dataDir}.quarantine-2026-01-31T235959123Z-1a2b3c4d`);
+    for (const node of cluster.nodes.slice(1)) node.foreignFiles.forget();
+    renameSync(hiddenData(node), `${node.dataDir}.quarantine-2026-01-31T235959123Z-1a2b3c4d`);
     expectExit(await run('restore', '--until', 'end', '--yes', '--confirm', 'test'), 0);
     expect(await valuesWithPrefix(cluster, '/app/')).toEqual([...'abcdef']);
   });

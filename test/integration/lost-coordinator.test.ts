@@ -1,8 +1,10 @@
 /** The state directory is lost and there is no export. A new coordinator adopts the running cluster. */
+
 import { copyFileSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { connectEtcd, type EtcdError } from '@etcd-agent/etcd';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { isPlanted } from '../support/foreign-files.js';
 import {
   expectExit,
   mountSmallDisk,
@@ -143,7 +145,9 @@ test("adopt undo restores a node's previous configuration files after a new coor
   const node = cluster.node('etcd0');
   const files = () => [
     node.read('agent', 'member-spec.json'),
-    ...readdirSync(node.confDir).map((name) => readFileSync(join(node.confDir, name), 'hex')),
+    ...readdirSync(node.confDir)
+      .filter((name) => !isPlanted(name))
+      .map((name) => readFileSync(join(node.confDir, name), 'hex')),
   ];
   const before = files();
   await adopt('take', node.name);

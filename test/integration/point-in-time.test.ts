@@ -237,7 +237,9 @@ describe('a cluster with snapshots.continuous', () => {
       ofThisCluster: true,
     });
     for (const { stateDir } of cluster.nodes)
-      expect(readdirSync(join(stateDir, 'snapshots')).join()).not.toMatch(/replayed|received|trial/);
+      expect(readdirSync(join(stateDir, 'snapshots'), { recursive: true }).join()).not.toMatch(
+        /replayed|received|work\/trial/,
+      );
     expectOutput(
       await cluster.coordinator(['restore', '--until', 'end', '--dry-run']),
       0,

@@ -8,8 +8,9 @@ export function walDir(dataDir: string): string {
   return join(dataDir, 'member', 'wal');
 }
 
-/** Hashes the names and contents of all files under `directory`. */
-export function treeHash(directory: string): string {
+/** Hashes the names and contents of etcd's files in a data directory or quarantine. */
+export function treeHash(dataDir: string): string {
+  const directory = join(dataDir, 'member');
   const hash = createHash('sha256');
   const entries = readdirSync(directory, { recursive: true, withFileTypes: true });
   const files = entries.filter((each) => each.isFile()).map((each) => join(each.parentPath, each.name));

@@ -1,4 +1,5 @@
 /** Checks the invariants from outside the product: through etcd's API, the process table and the files on each host. */
+
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,6 +11,7 @@ import {
   prefixRange,
   quorum,
 } from '@etcd-agent/etcd';
+import { isPlanted } from '../../support/foreign-files.js';
 import { listDirectory, type TestNode, waitFor } from '../../support/index.js';
 import { readRepairJournal } from '../loopback/agent-record.js';
 import { type EtcdCredentials, etcdCredentials } from '../loopback/etcd-access.js';
@@ -230,7 +232,7 @@ function etcdFiles(node: TestNode): string[] {
 /** Hidden files are temporary. */
 function filesIn(directory: string): string[] {
   return listDirectory(directory)
-    .filter((name) => !name.startsWith('.'))
+    .filter((name) => !name.startsWith('.') && !isPlanted(name))
     .sort()
     .map((name) => join(directory, name));
 }
