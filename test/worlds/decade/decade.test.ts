@@ -11,7 +11,7 @@ const decadeMs = 3_650 * dayMs;
 const episodeMs = 42 * dayMs;
 /** Enough for every snapshot at first, and for two at 8 GiB. */
 const diskBytes = 56 * GiB;
-const ofRestore = '/etcd/data.quarantine-restore/db';
+const ofRestore = '/etcd/data.quarantine-restore/member/snap/db';
 
 test('for ten years, a recent backup exists or status is degraded, backups resume unaided, and nothing grows', async () => {
   const chance = new SimChance(process.env.ETCD_AGENT_TEST_SEED ?? '1');

@@ -42,7 +42,7 @@ export const backupFaults: Readonly<Record<string, Fault>> = {
   },
   repair({ disk, repairs, clock }, { nowMs, dbSizeBytes }) {
     const path = `/etcd/data.quarantine-${nowMs}`;
-    disk.write(`${path}/db`, Math.min(dbSizeBytes, disk.freeBytes));
+    disk.write(`${path}/member/snap/db`, Math.min(dbSizeBytes, disk.freeBytes));
     repairs.push({ quarantines: [path], endedAt: clock.now().toISOString() });
   },
 };

@@ -22,6 +22,9 @@ export class SparseDisk {
       this.write(path, this.usedBytes(path) + line.length + 1),
     remove: async (path: string) => this.remove(path),
     removeTree: async (path: string) => this.remove(path),
+    removeIfEmpty: async (path: string) => {
+      if (this.directories.get(path)?.size === 0) this.remove(path);
+    },
     move: async (from: string, to: string) => {
       this.write(to, this.usedBytes(from));
       this.remove(from);
