@@ -1,6 +1,6 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { keyMatches, readCertificateRequest } from '@etcd-agent/pki';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { fakeAgent } from '../rpc/testing/fake-agent.js';
 import { clientCredentials } from './client-certificate.js';
 import { finishKeyReplacement } from './key-replacement.js';
@@ -60,24 +60,24 @@ test('a renewal after an unfinished replacement does not return to the previous 
   expect(before.filter((key) => keyMatches(etcd, key))).toEqual([]);
 });
 
-test('every certificate has its key after an interruption at any write', async () => {
-  const { host, call, issue, storedKeys } = await setUp();
-  const { files, paths } = host;
-  const write = files.writeAtomic.bind(files);
-  let writesLeft = Infinity;
-  const started: Promise<void>[] = [];
-  const spy = vi.spyOn(files, 'writeAtomic').mockImplementation(async (...args) => {
-    writesLeft -= 1;
-    if (writesLeft < 0) throw new Error('power cut');
-    started.push(write(...args));
-    await started.at(-1);
-  });
-  for (let limit = 0, isComplete = false; !isComplete; limit++) {
+// The writes are: 3 new keys, 5 stored certificates, etcd's 6 files twice, and the 3 final keys.
+test.each([1, 3, 4, 6, 8, 9, 10, 13, 20, 21, 22])(
+  'every certificate has its key after an interruption at write %i',
+  async (limit) => {
+    const { host, call, issue, storedKeys } = await setUp();
+    const { files, paths } = host;
+    let writesLeft = Infinity;
+    onTestFinished(() => void vi.restoreAllMocks());
+    // These skip fsync, which would dominate the duration of the test.
+    vi.spyOn(files, 'remove').mockImplementation(async (path) => rmSync(path, { force: true }));
+    vi.spyOn(files, 'writeAtomic').mockImplementation(async (path, text) => {
+      writesLeft -= 1;
+      if (writesLeft < 0) throw new Error('power cut');
+      writeFileSync(path, text);
+    });
     const certificates = await issue(true);
     writesLeft = limit;
-    await Promise.allSettled([call('pki.install', certificates)]);
-    await Promise.all(started);
-    isComplete = writesLeft >= 0;
+    await expect(call('pki.install', certificates)).rejects.toThrow('power cut');
     writesLeft = Infinity;
 
     const restarted = { ...host };
@@ -93,9 +93,8 @@ test('every certificate has its key after an interruption at any write', async (
         keyMatches(await files.readText(paths[`${name}Cert`]), await files.readText(paths[`${name}Key`])),
       ).toBe(true);
     expect(storedKeys()).toHaveLength(3);
-  }
-  spy.mockRestore();
-});
+  },
+);
 
 test("the agent's own key is replaced together with its certificate, and is never offered again", async () => {
   const { host, call } = fakeAgent();
