@@ -109,4 +109,21 @@ snapshots: { every: 1h, minFreeBytes: 0 }
       await host.must('coordinator', 'health');
     }
   });
+
+  test('the renewal timer works with a signer that needs mounts, as a snap does', async () => {
+    const ca = '/var/lib/etcd-coordinator/ca/etcd-root-ca';
+    host.write('/root/extensions', 'extendedKeyUsage=serverAuth,clientAuth\nkeyUsage=digitalSignature\n');
+    host.write(
+      '/root/sign',
+      `exec unshare --mount openssl x509 -req -CA ${ca}.pem -CAkey /root/ca-key -days 30 -copy_extensions copy -extfile /root/extensions`,
+    );
+    await host.must('cp', `${ca}-key.pem`, '/root/ca-key');
+    host.write(`${ca}-key.pem`, JSON.stringify({ program: ['/bin/sh', '/root/sign'] }));
+    await pollUntil('the signer has renewed the certificate', 180_000, async () => {
+      const { code } = await host.run('openssl', 'x509', '-checkend', '86400', '-in', '/etc/etcd/etcd.pem');
+      if (code === 0) return { value: true };
+      return { notYet: (await host.run('journalctl', '-n', '30', '-u', 'etcd-coordinator-certs')).stdout };
+    });
+    await host.must('coordinator', 'health');
+  });
 }
