@@ -118,8 +118,10 @@ describe.runIf(!hasBucket || needs('s3'))(`etcd ${version}`, () => {
   });
 
   test('restore --until end returns every acknowledged write from quarantined WALs', async () => {
-    for (const node of cluster.nodes.slice(1)) node.foreignFiles.forget();
-    renameSync(hiddenData(node), `${node.dataDir}.quarantine-2026-01-31T235959123Z-1a2b3c4d`);
+    for (const node of cluster.nodes.slice(1)) {
+      node.foreignFiles.forget();
+      renameSync(hiddenData(node), `${node.dataDir}.quarantine-2026-01-31T235959123Z-1a2b3c4d`);
+    }
     expectExit(await run('restore', '--until', 'end', '--yes', '--confirm', 'test'), 0);
     expect(await valuesWithPrefix(cluster, '/app/')).toEqual([...'abcdef']);
   });
