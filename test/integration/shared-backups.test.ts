@@ -101,6 +101,7 @@ describe.runIf(needs('release 289817c6'))('a shared backup directory', () => {
     schedule(neighbor, '10s', 1);
     await neighbor.must(['apply', '-f', neighbor.topologyFile, '--yes']);
     await waitFor('the earlier snapshots to be pruned', () => !earlier.some(isStored), waitMs, 500);
+    await powerOff(neighbor.node('etcd0'));
     expect(await verifiedNames(cluster)).toEqual(before);
     expect(await listRecoveryWindows(cluster)).toHaveLength(3);
   });
@@ -125,7 +126,7 @@ describe.runIf(needs('release 289817c6'))('a shared backup directory', () => {
   });
 
   test('foreign files and modes are unchanged, and our files are private', async () => {
-    await Promise.all([...neighbor.nodes, ...cluster.nodes].map(powerOff));
+    await Promise.all(cluster.nodes.map(powerOff));
     for (const path of foreignDirs())
       expect([modeOf(path), existsSync(join(path, 'theirs'))]).toEqual([0o1777, true]);
     const ours = readdirSync(dir).filter((name) => /^\.etcd-agent-|\.(snapshot|owner)\./.test(name));

@@ -4,7 +4,7 @@ import type { Files } from '@etcd-agent/platform';
 import type { AgentMethods, RpcResult } from '@etcd-agent/protocol';
 import { deviceOf } from '../../member/data/file-systems.js';
 import { databasePath } from '../../member/data/read-database.js';
-import { SnapshotStore } from '../snapshots/snapshot-store.js';
+import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import { totalBytes } from './plan/plan-disk.js';
 
 export async function fileBytes(files: Files, path: string): Promise<number> {
@@ -16,9 +16,11 @@ export async function readDiskCapacity(
   files: Files,
   dataDir: string,
   snapshotDir: string,
+  store: SnapshotStore,
 ): Promise<RpcResult<AgentMethods, 'disk.capacity'>> {
   const dataBytes = (await files.freeBytes(dataDir)) + (await fileBytes(files, databasePath(dataDir)));
-  const storedBytes = totalBytes(await new SnapshotStore(files, snapshotDir).list());
+  // Pruning frees only the space of this node's snapshots.
+  const storedBytes = store.directory === snapshotDir ? totalBytes(await store.list()) : 0;
   const data = { path: dataDir, hasData: true, hasSnapshots: false, availableBytes: dataBytes };
   if ((await deviceOf(files, dataDir)) === (await deviceOf(files, snapshotDir)))
     return { fileSystems: [{ ...data, hasSnapshots: true, availableBytes: dataBytes + storedBytes }] };

@@ -41,9 +41,9 @@ export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
     return withWarnings ? { defect, warnings } : { defect };
   },
   'disk.budget': (_params, context) => unlessStalled(context, context.budget.view()),
-  'disk.capacity': ({ dataDir, snapshotDir }, { host, snapshotDirectory }) =>
-    snapshotDirectory.including(snapshotDir, () =>
-      readDiskCapacity(host.files, dataDir, snapshotDir ?? host.paths.snapshotsDir),
+  'disk.capacity': ({ dataDir, snapshotDir }, { host, snapshots, snapshotDirectory }) =>
+    snapshotDirectory.including(snapshotDir, async () =>
+      readDiskCapacity(host.files, dataDir, snapshotDir ?? host.paths.snapshotsDir, await snapshots.store()),
     ),
   'snapshot.progress': (_params, { snapshots }) => snapshots.progress(),
   'snapshot.begin': (file, { snapshots }) => snapshots.beginUpload(file),

@@ -19,6 +19,7 @@ import {
   pruneBaseSnapshots,
   writeBaseMarker,
 } from '../../history/base-snapshots.js';
+import { readDiskCapacity } from '../../space/file-systems.js';
 import { BackupNode, testedContent } from '../../testing/backup-node.js';
 import { createFile, snapshotBytes } from '../../testing/data-files.js';
 import { listedSnapshots } from '../listed-snapshots.js';
@@ -79,6 +80,8 @@ test("a node can restore a peer's backup, ignores a cluster of the same name, an
   const ofPeer = await addWithLog(peer, 2);
   const ofOther = await addWithLog(other, 3);
   expect(await store.list()).toEqual([own]);
+  const { fileSystems } = await readDiskCapacity(node.files, node.dataDir, dir, store);
+  expect(fileSystems).toMatchObject([{ availableBytes: node.freeBytes + own.bytes }]);
   expect([await store.find(ofPeer.sha256), await store.find(ofOther.sha256)]).toEqual([ofPeer, undefined]);
   expect(await listArchives(store, await store.listRestorable())).toMatchObject([
     { logDir: store.logDir },
