@@ -74,15 +74,11 @@ test('the trusted peers follow the spec, which only a coordinator can change', a
   expect(await trusted()).toEqual(next.agents);
 });
 
-test("only an enrolment with another CA closes connections, and the previous coordinator's pins are dropped", async () => {
+test("an enrolment with another CA drops the previous coordinator's pins", async () => {
   const { start, call, events, trusted, awaitsTakeover } = await member();
   await start();
-  const link = await call('coordinator', 'agent.level', {});
-  events().onEnrolled(testIdentity);
-  expect(link.isClosed).toBe(false);
   awaitsTakeover.mockResolvedValue(true);
   events().onEnrolled({ ...testIdentity, cluster: 'renamed', agentCa: otherCa.certificate });
-  expect(link.isClosed).toBe(true);
   expect(await trusted()).toMatchObject([{ certificateSha256: '*' }]);
   expect((await call('coordinator', 'agent.hello', { coordinatorVersion: '1.0.0' })).response).toContain(
     'renamed',

@@ -7,6 +7,7 @@
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { isPlanted } from '../support/foreign-files.js';
 import { listDirectory } from '../support/list-directory.js';
 import { rotatingVariant } from '../support/rotation.js';
 import { sleep } from '../support/wait.js';
@@ -126,8 +127,9 @@ function defineTests(lab: Lab): void {
       for (const host of lab.hosts) {
         expect(await unitProperty(host, 'etcd', 'UnitFileState')).toBe('enabled');
         expect(await host.must('stat', '-c', '%a %U:%G', dataDir)).toBe('700 etcd:etcd');
-        expect(await host.must('find', dataDir, '!', '-user', 'etcd')).toBe('');
-        expect(await host.must('ls', '-A', dataDir)).toBe('member');
+        expect(await host.must('find', `${dataDir}/member`, '!', '-user', 'etcd')).toBe('');
+        const entries = (await host.must('ls', '-A', dataDir)).split('\n');
+        expect(entries.filter((name) => !isPlanted(name))).toEqual(['.etcd-agent-shared', 'member']);
         expect(await quarantinedDirs(host)).toHaveLength(1);
       }
       await reboot(lab.hosts);

@@ -297,18 +297,18 @@ function defineTests(lab: Lab): void {
     for (const host of [etcd0, etcd1]) {
       const etcd = await mainPid(host, 'etcd');
       const output = await runSlowCommand(host, 'apt-get', 'purge', '-y', '-q', 'etcd-agent');
+      const ownFiles = () =>
+        host.must('find', '/var/lib/etcd-agent', '-type', 'f', '!', '-name', '*foreign*');
       expect(output).toContain('Removed: /var/lib/etcd-agent');
       expect(output).toContain('Kept: etcd, its data');
       if (host === etcd0) {
         expect(output).toContain("except for backups and other programs' files: snapshots");
-        expect(await host.must('find', '/var/lib/etcd-agent', '-type', 'f')).toBe(
-          `${snapshots}/a.snapshot.db`,
-        );
+        expect(await ownFiles()).toBe(`${snapshots}/a.snapshot.db`);
         expect((await host.run('test', '-e', '/etc/etcd-agent')).code).toBe(1);
       } else {
         expect(output).toContain('Kept: /etc/etcd-agent, which contains etcd data');
         await host.must('test', '-e', `${wal}/0.wal`);
-        expect((await host.run('test', '-e', '/var/lib/etcd-agent')).code).toBe(1);
+        expect(await ownFiles()).toBe('');
       }
       for (const path of ['/etc/etcd/etcd.pem', dropIn, `${dataDir}/member/wal`])
         await host.must('test', '-e', path);

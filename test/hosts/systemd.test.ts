@@ -330,7 +330,7 @@ function defineTests(lab: Lab): void {
       'the agent, inside its systemd sandbox, repairs a member that lost its WAL and moves the WAL to a new directory',
       async () => {
         const before = await waitForHealthyCluster(lab);
-        await etcd0.must('sh', '-c', `rm -r ${walDir}/*`);
+        await etcd0.must('sh', '-c', `rm -r ${walDir}/etcd-wal-*`);
         await pollUntil('a new member', 120_000, async () => {
           const { etcd0: id } = await waitForHealthyCluster(lab);
           return id === before.etcd0 ? { notYet: `${id}` } : { value: id };
@@ -364,7 +364,7 @@ function defineTests(lab: Lab): void {
         '--',
         'sh',
         '-c',
-        `rm -r ${dataDir}; ln -s ${target} ${dataDir}`,
+        `mv ${dataDir} ${dataDir}.old; ln -s ${target} ${dataDir}`,
       );
       const approval = `chown -h root ${dataDir}`;
       await waitForExplanation(lab, etcd1, new RegExp(approval));
