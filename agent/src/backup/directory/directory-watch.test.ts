@@ -14,7 +14,13 @@ function setUp() {
   node.host.store.identity = async () => undefined;
   const mountPoint = join(node.directory, 'mnt');
   const dir = join(mountPoint, 'etcd');
-  const mounted = { kind: 'responds', path: dir, mountPoint, freeBytes: 1024 ** 3 } as const;
+  const mounted = {
+    kind: 'responds',
+    path: dir,
+    mountPoint,
+    freeBytes: 1024 ** 3,
+    isWritable: true,
+  } as const;
   const world = { found: mounted as DirectoryProbe, fstab: '' };
   node.files.readText = async (path) => (path === '/etc/fstab' ? world.fstab : linuxFiles.readText(path));
   const conditions = new ActiveConditions(systemClock);
@@ -66,10 +72,12 @@ test('a mount that the agent has never seen is found in fstab', async () => {
   expect(await check()).toEqual([expect.stringContaining('is not mounted')]);
 });
 
-test('a full directory is reported but stays usable, unlike a stale one', async () => {
+test('a full or read-only directory is reported but stays usable, unlike a stale one', async () => {
   const { dir, mounted, world, check, onUnavailable } = setUp();
   world.found = { ...mounted, freeBytes: 0 };
   expect(await check()).toEqual([`the file system of ${dir} is full`]);
+  world.found = { ...mounted, isWritable: false };
+  expect(await check()).toEqual([`${dir} is not writable`]);
   expect(onUnavailable).not.toHaveBeenCalled();
   world.found = { kind: 'failed', reason: 'Stale file handle' };
   expect(await check()).toEqual([`cannot use ${dir}: Stale file handle`]);
@@ -112,4 +120,17 @@ test('another path to the same directory leaves nothing behind', async () => {
   const link = join(node.directory, 'link');
   symlinkSync(node.host.paths.snapshotsDir, link);
   expect(await check(link)).toEqual([]);
+});
+
+test('the copy from a restore counts as left behind, because it no longer expires', async () => {
+  const { node, check } = setUp();
+  node.addSnapshot({ name: 'received-1.snapshot.db', origin: 'received' });
+  expect(await check()).toEqual([expect.stringContaining('still has 1 of')]);
+});
+
+test('a file in place of the directory points to the setting', async () => {
+  const { dir, world, check, remedy } = setUp();
+  world.found = { kind: 'notDirectory' };
+  expect(await check()).toEqual([`cannot use ${dir}: it is not a directory`]);
+  expect(remedy()).toContain('snapshots.dir');
 });

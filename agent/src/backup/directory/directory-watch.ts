@@ -1,6 +1,7 @@
 /** Keeps `snapshots.dir` behind the gate, and reports a directory that is hung, unmounted, full or left behind. */
 import { resolve } from 'node:path';
 import {
+  type DirectoryProbe,
   DirectoryUnavailableError,
   isWithinDirectory,
   probeDirectory,
@@ -19,6 +20,11 @@ const freeBytesMin = 1024 ** 2;
 /** The protocol's limit. */
 const reasonCharsMax = 1_000;
 
+interface Problem {
+  readonly reason: string;
+  readonly remedy: string;
+}
+
 export class SnapshotDirectoryWatch {
   readonly gate: DirectoryGate;
   /** Called after each check that finds the directory hung or unmounted. */
@@ -28,7 +34,7 @@ export class SnapshotDirectoryWatch {
   private readonly previousLoop = new Loop();
   private readonly closing = new AbortController();
   private spec: MemberSpec | undefined;
-  private isFull = false;
+  private writeProblem: Problem | undefined;
   private uncover: () => void = () => {};
 
   constructor(
@@ -40,7 +46,7 @@ export class SnapshotDirectoryWatch {
     this.gate = new DirectoryGate(host.clock, async (directory) => {
       const found = await probe(directory, limits);
       const isCurrent = directory === this.path;
-      if (isCurrent) this.isFull = found.kind === 'responds' && found.freeBytes < freeBytesMin;
+      if (isCurrent) this.writeProblem = writeProblemOf(directory, found);
       await inspectDirectory(host, directory, found, isCurrent ? 'current' : 'other');
     });
   }
@@ -93,11 +99,7 @@ export class SnapshotDirectoryWatch {
     if (!this.gate.covers(path)) return this.report('snapshotDirUnavailable', undefined);
     try {
       await this.gate.refresh(path);
-      const full = {
-        reason: `the file system of ${path} is full`,
-        remedy: `free up disk space; check usage with: df -h ${shellWord(path)}`,
-      };
-      await this.report('snapshotDirUnavailable', this.isFull ? full : undefined);
+      await this.report('snapshotDirUnavailable', this.writeProblem);
     } catch (error) {
       if (!(error instanceof DirectoryUnavailableError)) throw error;
       if (this.closing.signal.aborted) return;
@@ -122,7 +124,7 @@ export class SnapshotDirectoryWatch {
 
   private async report(
     rule: 'snapshotDirUnavailable' | 'snapshotsLeftBehind',
-    problem: { readonly reason: string; readonly remedy: string } | undefined,
+    problem: Problem | undefined,
   ): Promise<void> {
     const { conditions, events } = this.healer;
     const reported = conditions.find(rule)?.reason;
@@ -137,4 +139,19 @@ export class SnapshotDirectoryWatch {
       await events.record('done', rule, `resolved: ${reported}`.slice(0, reasonCharsMax));
     }
   }
+}
+
+/** Such a directory stays open, because its snapshots can still be read. */
+function writeProblemOf(directory: string, found: DirectoryProbe): Problem | undefined {
+  if (found.kind !== 'responds') return undefined;
+  if (!found.isWritable)
+    return {
+      reason: `${directory} is not writable`,
+      remedy: `findmnt -T ${shellWord(found.path)}   # if it is ro, remount it; otherwise check the permissions and the agent's sandbox`,
+    };
+  if (found.freeBytes >= freeBytesMin) return undefined;
+  return {
+    reason: `the file system of ${directory} is full`,
+    remedy: `free up disk space; check usage with: df -h ${shellWord(directory)}`,
+  };
 }

@@ -32,6 +32,12 @@ export async function inspectDirectory(
 ): Promise<void> {
   if (found.kind === 'hung') throw hungDirectory(directory);
   if (found.kind === 'failed') throw new DirectoryUnavailableError(directory, found.reason, remountRemedy);
+  if (found.kind === 'notDirectory')
+    throw new DirectoryUnavailableError(
+      directory,
+      'it is not a directory',
+      'move that file, or correct snapshots.dir in the topology',
+    );
   const { mountPoint } = found;
 
   const fstab = await host.files.readText('/etc/fstab').catch(() => '');

@@ -59,7 +59,7 @@ async function listLeft(host: Host, spec: MemberSpec, previous: string, current:
   const own = await new SnapshotStore(host.files, previous, undefined, layout).list();
   // Both paths may lead to one directory, or the operator may have copied the files.
   const present = (await host.files.list(current).catch(missingAsUndefined)) ?? [];
-  return own.flatMap(({ name, origin }) => (origin === 'scheduled' && !present.includes(name) ? name : []));
+  return own.map(({ name }) => name).filter((name) => !present.includes(name));
 }
 
 /** Names as many snapshots as fit. The next report names the others. */

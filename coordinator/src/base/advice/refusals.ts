@@ -212,7 +212,7 @@ export const refusalAdvice = {
   stateFileUnusable: () => ({ next: `restore the state directory from a backup, or ${importStateAdvice}` }),
   noSuchNode: ({ subcommand, nodes }: { subcommand: string; nodes: readonly string[] }) => ({
     cause: `the cluster's nodes are ${nodes.join(', ')}`,
-    next: `${coordinator()} ${subcommand} NODE`,
+    next: `${coordinator()} ${subcommand}${subcommand.endsWith('/') ? '' : ' '}NODE`,
   }),
   topologyWrong: ({ file }: { readonly file: string }) => ({
     next: `edit ${file}; coordinator template shows the common keys, and docs/reference/topology.md lists all`,

@@ -1,9 +1,17 @@
 /** Playground file layout. All files live in one directory, and a marker file identifies that directory as a playground. */
 
 import { randomUUID } from 'node:crypto';
+import { realpath } from 'node:fs/promises';
 import { homedir } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
-import { isSameProcess, linuxFiles, type ProcessIdentity } from '@etcd-agent/platform';
+import { basename, dirname, join, resolve } from 'node:path';
+import {
+  isSameProcess,
+  isWithinDirectory,
+  linuxFiles,
+  type ProcessIdentity,
+  readMounts,
+  shellWord,
+} from '@etcd-agent/platform';
 import * as z from 'zod';
 import { Failure } from '../../base/failure.js';
 
@@ -87,6 +95,14 @@ export async function removePlayground({ dir, mark }: PlaygroundPaths): Promise<
 
 /** Gives a path that the playground created a name that `removeTree` accepts, and returns the new path. */
 export async function markForDeletion(path: string): Promise<string> {
+  const location = join(await realpath(dirname(path)), basename(path));
+  const mount = (await readMounts()).find(({ mountPoint }) => isWithinDirectory(mountPoint, location));
+  if (mount !== undefined)
+    throw new Failure({
+      exit: 'refused',
+      what: `cannot delete ${path}: ${mount.mountPoint} is a mount point`,
+      next: `umount ${shellWord(mount.mountPoint)}   # then run the same command again`,
+    });
   const renamed = join(dirname(path), `.etcd-agent-deleted-${randomUUID()}`);
   await linuxFiles.move(path, renamed);
   return renamed;

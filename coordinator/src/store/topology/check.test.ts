@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { withNodeAddress } from './changes/address-moves.js';
-import { walDirConflicts } from './check.js';
+import { checkTopology, walDirConflicts } from './check.js';
 import { nodeAddressesOf } from './node-addresses.js';
 import type { Topology } from './read.js';
 import { topologySchema } from './schema/schema.js';
@@ -36,4 +36,14 @@ test('removing etcd.walDir is rolled out to one node at a time', () => {
     undefined,
     '/wal',
   ]);
+});
+
+test.each([
+  ['/data/etcd/member/backups', ['warning']],
+  ['/data/etcd/members', []],
+])('snapshots.dir %s has the findings %j', (dir, expected) => {
+  const findings = checkTopology(topologySchema.parse({ ...file({}), snapshots: { every: '1h', dir } }));
+  expect(findings.filter(({ path }) => path[0] === 'snapshots').map(({ severity }) => severity)).toEqual(
+    expected,
+  );
 });

@@ -17,6 +17,7 @@ export function checkTopology(topology: TopologyFile): TopologyFinding[] {
     ...duplicateListeners(topology),
     ...walDirConflicts(topology).map(({ path, message }) => error(path, message)),
     ...plaintextProblems(topology).map(({ path, message }) => error(path, message)),
+    ...snapshotsInMember(topology),
     ...mixedLoopback(topology),
     ...partialPeerNetwork(topology),
     ...timing(topology),
@@ -190,6 +191,16 @@ export function walDirConflicts({ nodes, etcd }: TopologyFile): { path: YamlPath
   });
   // Report a conflict in the cluster-wide key once, not once for each node.
   return [...new Map(conflicts.map((each) => [each.path.join(), each])).values()];
+}
+
+/** This is only a warning, because a stored topology must stay readable. */
+function snapshotsInMember({ nodes, etcd, snapshots }: TopologyFile): TopologyFinding[] {
+  const member = nodes
+    .map((node) => `${node.dataDir ?? etcd.dataDir}/member`)
+    .find((path) => `${snapshots?.dir}/`.startsWith(`${path}/`));
+  if (member === undefined) return [];
+  const message = `is inside ${member}, so every repair or restore moves the backups into a quarantine: use another directory`;
+  return [warning(['snapshots', 'dir'], message)];
 }
 
 function overlaps(a: string, b: string): boolean {

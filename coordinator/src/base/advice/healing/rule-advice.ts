@@ -258,8 +258,7 @@ export const adviceByHealingRule: Readonly<Record<WaitRule, AdviceEntry>> = {
     next: ({ node }) => [`on ${node}: journalctl -k -p warning`],
   },
   snapshotDirUnavailable: {
-    cause:
-      'the snapshot directory is full, unmounted or not responding, so no backups are saved there; healing continues',
+    cause: 'the snapshot directory is unusable, so no backups are saved there; healing continues',
     next: ({ node, evidence }) => [`on ${node}: ${evidence?.remedy ?? 'etcd-agent status'}`],
   },
   snapshotsLeftBehind: {

@@ -92,7 +92,7 @@ export async function snapshotListHandler(
         defect === null ? [] : [`warning: ${where}:${name} ${describeDefect(defect)}`],
       ),
       ...problems.map((problem) => `warning: the recoverable ranges are incomplete: ${problem}`),
-      ...(here.length + onNodes.length + inBucket.length === 0
+      ...(here.length + onNodes.length + inBucket.length === 0 && unreachable.length === 0
         ? [withNextStep('no snapshots found', `${coordinator()} snapshot save`)]
         : []),
     ],

@@ -84,7 +84,7 @@ export function restoredClusterView(
   const pausedPatroni = record.edited?.pausedPatroni ?? [];
   const previousData = operation.canUndo
     ? `the previous data is kept on every node; to roll back: ${coordinator()} restore undo`
-    : 'the previous data is kept on every node, next to the data directory';
+    : 'the previous data is kept on every node, in a quarantine beside or inside the data directory';
   return {
     document: {
       kind: 'Restore',

@@ -55,7 +55,7 @@ export function revokeNodeChange(
     async observe(scope) {
       const cluster = await openCluster(stateDir);
       const { state, topology, nodeAddresses } = cluster;
-      nodeAddressOf(cluster, node, 'certs revoke');
+      nodeAddressOf(cluster, node, 'certs revoke node/');
       const record = await requireBootstrappedRecord(cluster);
       const connections = ignoreRemovedNodeFailures(await scope.agents(cluster, nodeAddresses), record);
       const adopted = (await readAdoptedPki(state))?.nodes.find((each) => each.node === node);

@@ -65,10 +65,11 @@ test.runIf(process.platform === 'linux')(
   async () => {
     const { directory, path } = setUp();
     const limits = { timeoutMs: 60_000, signal: new AbortController().signal };
-    expect(await probeDirectory(join(directory, 'a b/c'), limits)).toMatchObject({ path: directory });
-    expect(await probeDirectory(join(path, 'a'), limits)).toEqual({
-      kind: 'failed',
-      reason: expect.stringContaining('Not a directory'),
+    expect(await probeDirectory(join(directory, 'a b/c'), limits)).toMatchObject({
+      path: directory,
+      isWritable: true,
     });
+    for (const each of [path, join(path, 'a')])
+      expect(await probeDirectory(each, limits)).toEqual({ kind: 'notDirectory' });
   },
 );

@@ -35,7 +35,7 @@ it("a rebuild tries the members' saved data in order of raft term and index, and
   ).rejects.toMatchObject({
     parts: {
       exit: 'failed',
-      cause: 'the data was moved aside, not deleted; it is next to the data directory on each host',
+      cause: 'the data was moved aside, not deleted; it is beside or inside the data directory on each host',
       next: `correct the errors above; or, if the data is damaged: ${coordinator()} restore FILE`,
     },
   });

@@ -70,7 +70,7 @@ export async function distributeLatestSnapshot(
     exit: 'failed',
     what: 'cannot take a snapshot that contains every acknowledged write',
     where,
-    cause: 'the data was moved aside, not deleted; it is next to the data directory on each host',
+    cause: 'the data was moved aside, not deleted; it is beside or inside the data directory on each host',
     next: `correct the errors above; or, if the data is damaged: ${coordinator()} restore FILE`,
   });
 }
