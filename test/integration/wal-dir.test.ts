@@ -1,4 +1,5 @@
 /** `walDir` with real etcd. Each node's WAL disk is a tmpfs, so these tests need root. The tests run in order. */
+
 import { execFileSync } from 'node:child_process';
 import {
   existsSync,
@@ -10,8 +11,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { isPlanted } from '../support/foreign-files.js';
 import {
   describeOutcome,
   killAndWait,
@@ -70,6 +72,11 @@ describe.runIf(needs('root'))('walDir', () => {
     members = [etcd0, etcd1, etcd2];
   });
 
+  // The WAL disks are gone by the time the cluster closes.
+  afterEach(() => {
+    for (const node of members) node.foreignFiles.check();
+  });
+
   afterAll(async () => {
     await cluster?.killEverything();
     for (const disk of disks.values()) disk.unmount();
@@ -80,7 +87,7 @@ describe.runIf(needs('root'))('walDir', () => {
     expect(walDirOn(etcd0)).toBe(diskOf(etcd0));
     for (const node of [etcd1, etcd2]) expect(walDirOn(node)).toBe(join(diskOf(node), 'a'));
     // The rehearsal has left nothing on the WAL disk.
-    expect(readdirSync(diskOf(etcd0))).toHaveLength(1);
+    expect(readdirSync(diskOf(etcd0)).filter((name) => !isPlanted(name))).toHaveLength(1);
   });
 
   test('a member that loses only its WAL is repaired', async () => {

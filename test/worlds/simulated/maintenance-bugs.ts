@@ -49,7 +49,7 @@ export const plantedMaintenanceBugs: Readonly<Record<string, MaintenanceBug>> = 
   },
   leaderGoesFirst: {
     breaks: ['I15'],
-    seed: 2,
+    seed: 82,
     plant: withFalseState('defragment', (observed) => ({
       ...observed,
       durations: { ...observed.durations, defragDue: Number.POSITIVE_INFINITY },
