@@ -51,7 +51,7 @@ function defineTests(lab: Lab): void {
     await Promise.all(
       hosts.map((host) =>
         host.sh(
-          'systemctl stop etcd-agent; systemctl kill -s KILL etcd; systemctl stop etcd; rm -r /var/lib/etcd/*',
+          'systemctl stop etcd-agent; systemctl kill -s KILL etcd; systemctl stop etcd; rm -r /var/lib/etcd/*/',
         ),
       ),
     );

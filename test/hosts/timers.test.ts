@@ -1,6 +1,6 @@
 /** The coordinator's packaged timers under real systemd. The fetch timer is enabled as in docs/guides/backup.md. */
 
-import { readFileSync } from 'node:fs';
+import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { pollUntil } from './lab/commands.js';
@@ -112,6 +112,7 @@ snapshots: { every: 1h, minFreeBytes: 0 }
 
   test('the renewal timer works with a signer that needs mounts, as a snap does', async () => {
     const ca = '/var/lib/etcd-coordinator/ca/etcd-root-ca';
+    copyFileSync('/usr/bin/openssl', host.path('/usr/local/bin/openssl'));
     host.write('/root/extensions', 'extendedKeyUsage=serverAuth,clientAuth\nkeyUsage=digitalSignature\n');
     host.write(
       '/root/sign',

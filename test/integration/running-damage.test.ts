@@ -35,8 +35,8 @@ async function write(prefix: string, count: number, bytes: number): Promise<void
 }
 
 async function damage(node: TestNode): Promise<void> {
-  // A hash commits the pending writes, which would otherwise overwrite the damaged page from memory.
-  await etcdctl(world.cluster, node, ['endpoint', 'hashkv']);
+  // A snapshot commits the pending writes, which would otherwise overwrite the damaged page from memory.
+  await etcdctl(world.cluster, node, ['snapshot', 'save', join(node.dir, 'commit.db')]);
   await suspendEtcd(node);
   damageDatabase(node.dataDir, 'staleTop');
   kill(node.etcdPid()!, 'SIGCONT');
