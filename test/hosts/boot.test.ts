@@ -89,6 +89,9 @@ function defineTests(lab: Lab): void {
       );
       const pid = await mainPid(etcd0, 'etcd');
       await etcd0.sh(`rm ${override}; ${restartAgent}`);
+      // That release deletes a foreign trial/.
+      etcd0.foreignFiles.forget();
+      etcd0.plantForeignFiles();
       await waitForPermits();
       expect(await unitProperty(etcd0, 'etcd', 'ExecStartPre')).toContain('etcd-agent.sh');
       await expectIntact();

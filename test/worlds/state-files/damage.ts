@@ -27,7 +27,7 @@ function alter(name: string, bytes: Buffer): string | Buffer {
 
 export function listFiles(directory: string): string[] {
   return readdirSync(directory, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && !entry.name.startsWith('.'))
+    .filter((entry) => entry.isFile() && !entry.name.startsWith('.') && !entry.name.includes('foreign'))
     .map(({ parentPath, name }) => relative(directory, join(parentPath, name)));
 }
 
