@@ -104,16 +104,14 @@ describe.runIf(needs('prometheus'))('Prometheus with the exported files', () => 
       return (await Promise.all(found)).every((samples) => samples.length > 0);
     };
     await waitFor('the latency figures, which the dashboard needs', hasLatency, waitMsMax, 3_000);
-    const agentsAndMembers = () => {
-      const found = ['etcd1', 'etcd2'].flatMap((node) => processesUsingDir(join(playground, node)));
-      return found.length === 4 ? found : undefined;
-    };
-    const lost = await waitFor(
-      "the end of the first snapshot's test replay",
-      agentsAndMembers,
-      waitMsMax,
-      500,
+    // An agent's workers exit with it.
+    const lost = ['etcd1', 'etcd2'].flatMap((node) =>
+      processesUsingDir(join(playground, node)).filter(
+        ({ command, dataDir }) =>
+          command.includes('agent.yaml') || dataDir === join(playground, node, 'data'),
+      ),
     );
+    expect(lost).toHaveLength(4);
     for (const { pid } of lost) process.kill(pid, 'SIGKILL');
     const firing = async () =>
       (await rules()).flatMap(({ alerts }) => alerts).find(({ state }) => state === 'firing');
