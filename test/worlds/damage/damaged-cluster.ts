@@ -2,7 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { type EtcdVersion, type TestNode, waitFor } from '../../support/index.js';
 import { etcdctl } from '../loopback/etcd-access.js';
 import { copyLiveDataDir, powerOff } from '../loopback/faults.js';
@@ -53,9 +53,11 @@ export class DamagedCluster {
   async boot(states: readonly MemberState[], change?: (node: TestNode) => void): Promise<void> {
     const { cluster, nodes } = this.world;
     await cluster.killEverything();
+    // An agent recognizes a wiped data directory by its inode, which a power cut does not change.
+    const dataDirs = nodes.map(({ dataDir }) => dataDir);
     for (const path of this.directories) {
-      rmSync(path, { recursive: true });
-      copy(join(this.originals, basename(path)), path);
+      emptyDirectory(path, dataDirs);
+      copy(join(this.originals, basename(path)), dirname(path));
     }
     for (const [at, node] of nodes.entries()) {
       if (states[at] === 'database') damageDatabase(node.dataDir, 'zeroedLeaf');
@@ -136,6 +138,14 @@ function walPaths({ dataDir }: TestNode): string[] {
     .filter((name) => name.endsWith('.wal'))
     .sort()
     .map((name) => join(directory, name));
+}
+
+/** The `kept` subdirectories are emptied instead of deleted. */
+function emptyDirectory(directory: string, kept: readonly string[]): void {
+  for (const path of readdirSync(directory).map((name) => join(directory, name))) {
+    if (kept.includes(path)) emptyDirectory(path, kept);
+    else rmSync(path, { recursive: true });
+  }
 }
 
 function copy(from: string, to: string): void {
