@@ -1,9 +1,10 @@
 /** Changes to a cluster whose agents and coordinator log in with a password: `auth enable`, a new node and `upgrade`. */
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { filesContaining } from '../support/files-containing.js';
 import {
   type EtcdVersion,
   etcdctlTimeouts,
@@ -120,11 +121,8 @@ describe.runIf(needs(`etcd ${from}`, `etcd ${to}`))(
     test('the password is stored only in private files', () => {
       const password = readFileSync(loginFile(), 'utf8').trim().split(':')[1]!;
       const agentLogins = cluster.nodes.map(({ stateDir }) => join(stateDir, 'keys', 'etcd-login'));
-      const holders = readdirSync(cluster.dir, { recursive: true, encoding: 'utf8' })
-        .map((name) => join(cluster.dir, name))
-        // etcd before 3.5 writes the password of a new user to its raft log.
-        .filter((file) => !/\.(wal|tmp)$/.test(file) && lstatSync(file, { throwIfNoEntry: false })?.isFile())
-        .filter((file) => existsSync(file) && readFileSync(file).includes(password));
+      // etcd before 3.5 writes the password of a new user to its raft log.
+      const holders = filesContaining(cluster.dir, [password], /\.(wal|tmp)$/);
       expect(holders.sort()).toEqual([loginFile(), ...agentLogins].sort());
       expect(holders.map((file) => statSync(file).mode & 0o777)).toEqual(holders.map(() => 0o600));
     });

@@ -11,6 +11,7 @@ import {
   type S3Destination,
 } from '@etcd-agent/offsite';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { filesContaining } from '../support/files-containing.js';
 import {
   clusterForTest,
   describeOutcome,
@@ -286,11 +287,7 @@ describe.runIf(needs('s3'))('snapshot uploads', () => {
       maxBuffer: 2 ** 28,
     });
     for (const secret of secrets) expect(printed).not.toContain(secret);
-    const filesWithSecret = () =>
-      readdirSync(cluster.dir, { recursive: true, encoding: 'utf8' })
-        .map(file)
-        .filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile() && !path.includes('/member/'))
-        .filter((path) => secrets.some((secret) => readFileSync(path).includes(secret)));
+    const filesWithSecret = () => filesContaining(cluster.dir, secrets, /\/member\//);
     expect(filesWithSecret().sort()).toEqual([file('credentials'), credentialsOn(node)].sort());
     cluster.writeTopology(`${cluster.topologyText()}snapshots: { every: 1h }\n`);
     await apply();
