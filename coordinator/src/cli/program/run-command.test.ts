@@ -98,3 +98,18 @@ it.each([
     expect(write.mock.lastCall![0]).toBe('\ninterrupted; the cluster is down\n');
   },
 );
+
+it('a second Ctrl-C during a protected step exits at once, and reports the outage', async () => {
+  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  const exit = vi.spyOn(process, 'exit').mockReturnValue(undefined as never);
+  await optionsOf('check', ({ cancellation }) => {
+    cancellation.outage = { describe: () => 'the cluster is down' };
+    void cancellation.protect('etcd0 is restarting', () => new Promise(() => {}));
+  });
+  const [, interrupt] = vi.mocked(process.on).mock.calls.find(([event]) => event === 'SIGINT')!;
+  interrupt();
+  expect(exit).not.toHaveBeenCalled();
+  interrupt();
+  expect(write.mock.lastCall![0]).toBe('\ninterrupted; the cluster is down\n');
+  expect(exit).toHaveBeenCalledWith(130);
+});

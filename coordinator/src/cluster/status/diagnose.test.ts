@@ -1,31 +1,26 @@
 /** Combinations that are too many, or too brief, to record from real incidents. */
 import { execFileSync } from 'node:child_process';
-import { actionTexts, healingPolicySchema } from '@etcd-agent/protocol';
 import { describe, expect, test } from 'vitest';
 import { withRotationStage } from '../../store/ca/plan/rotation-stages.js';
 import { latencyOf } from '../../testing/healing.js';
 import { type StagedNode, statusFactsOf, waitOf } from '../../testing/status-facts.js';
 import { diagnose } from './diagnose.js';
+import {
+  diagnosisOf,
+  everyNode,
+  failed,
+  listOf,
+  lost,
+  paused,
+  type Staged,
+  stepsOf,
+  survivor,
+  twoLost,
+  watch,
+  wiped,
+  withoutN2,
+} from './testing/staged.js';
 
-type Staged = Record<string, StagedNode>;
-const diagnosisOf = (...args: Parameters<typeof statusFactsOf>) => diagnose(statusFactsOf(...args));
-const listOf = (...args: Parameters<typeof statusFactsOf>) =>
-  diagnosisOf(...args).problems.map(({ id, nodes }) => [id, ...nodes].join(' '));
-const stepsOf = (...args: Parameters<typeof statusFactsOf>) =>
-  actionTexts(diagnosisOf(...args).problems[0]!).join('\n');
-const everyNode = (node: StagedNode): Staged => ({ n0: node, n1: node, n2: node });
-
-const failed = (...names: string[]): StagedNode => ({
-  etcd: 'silent',
-  waits: names.map((name) => waitOf(name)),
-});
-const survivor: StagedNode = { etcd: 'unhealthy', waits: [waitOf('quorumLost')] };
-const lost: StagedNode = { etcd: 'silent', failure: 'timeout' };
-const wiped = failed('rejoinDataGone/quorum', 'quorumLost');
-const watch = { policy: healingPolicySchema.parse({ mode: 'watch' }) };
-const paused = { pause: { until: '2026-01-01T01:00:00.000Z', reason: 'disk swap', by: 'root@admin1' } };
-const withoutN2: Staged = { n0: { misses: ['n2'] }, n1: { misses: ['n2'] } };
-const twoLost: Staged = { n0: { ...survivor, misses: ['n1', 'n2'] }, n1: lost, n2: lost };
 const stale = { stale: { generation: 1, agentGeneration: 2 } };
 
 test('a healthy cluster has no problems, whatever the state of a removed node', () => {
@@ -330,8 +325,31 @@ describe('a NOSPACE alarm', () => {
 
   test('is left to the agents only while they can clear it', () => {
     expect(stepsOf(alarmed(full, full), {}, automatic)).toMatch(/^wait/);
-    for (const more of [{ healing: paused }, { waits: [waitOf('quotaFull')] }])
+    for (const more of [
+      { healing: paused },
+      { healing: watch },
+      { waits: [waitOf('quotaFull')] },
+      { waits: [waitOf('defragment/noWindow')] },
+    ])
       expect(stepsOf(alarmed(full, full, more), {}, automatic)).toMatch(/^coordinator quota set/);
+  });
+
+  test('is left to agents that may not compact only if a defragmentation is enough', () => {
+    expect(stepsOf(alarmed(full, 1), {}, { maintenance: {} })).toMatch(/^wait/);
+    expect(stepsOf(alarmed(full, full), {}, { maintenance: {} })).toMatch(/^coordinator quota set/);
+  });
+
+  test('is left to the agents without a host, but not without the agent of a serving member', () => {
+    expect(stepsOf({ ...alarmed(full, full), n2: lost }, {}, automatic)).toMatch(/^wait/);
+    expect(stepsOf({ ...alarmed(full, full), n2: { failure: 'refused' } }, {}, automatic)).toMatch(
+      /^coordinator compact && coordinator defrag --yes /,
+    );
+  });
+
+  test('is not cleared by restarts while a member is down, and is postponed without a quorum', () => {
+    expect(stepsOf({ ...alarmed(full, full), n2: wiped })).toMatch(/^coordinator compact/);
+    const n0 = { ...alarmed(full, full).n0, ...twoLost.n0 };
+    expect(listOf({ ...twoLost, n0 })).toEqual(['hostDown n1 n2']);
   });
 
   test('has a command in which a key prefix stays text', () => {

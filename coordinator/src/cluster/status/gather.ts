@@ -155,7 +155,7 @@ async function gatherStateDirFacts(cluster: Cluster): Promise<StateDirFacts> {
 }
 
 /** An agent's last poll may predate a failure, so one that contradicts this host's probe is asked to read again. */
-async function readThroughAgents(
+export async function readThroughAgents(
   cluster: Cluster,
   view: ClusterView | undefined,
   { reports }: AgentsView,

@@ -35,6 +35,15 @@ it.each<[string, Partial<MigrationSourceFacts>, Partial<MigrationTargetFacts>]>(
   );
 });
 
+it.each([
+  [['NOSPACE'], /=http:..10.0.0.5:2379; etcdctl compact --physical 9; etcdctl defrag --cluster && /],
+  [['NOSPACE', 'CORRUPT'], /^on the source, fix the cause/],
+] as const)('a source with the alarms %j gets advice that works without the coordinator', (alarms, next) => {
+  expect(() => requireMigratable({ ...source, alarms }, target, false)).toThrow(
+    expect.objectContaining({ parts: expect.objectContaining({ next: expect.stringMatching(next) }) }),
+  );
+});
+
 it.each([true, false])('the command suggested for a target with keys keeps --dry-run: %s', (isDryRun) => {
   const next = expect.stringMatching(isDryRun ? / --replace --dry-run$/ : / --replace$/);
   expect(() => requireMigratable(source, { ...target, keys: 1 }, false, isDryRun)).toThrow(

@@ -239,3 +239,14 @@ test('a member whose data directory has moved since the first takeover is not ta
     'cannot be adopted',
   );
 });
+
+test('a takeover during NOSPACE is refused with one etcdctl command that clears the alarm', () => {
+  const facts = inspectionOfLayout(inspectedLayouts.kubespray);
+  const alarms = facts.members.map(({ id }) => ({ type: 'NOSPACE', memberId: id }));
+  const next = expect.stringMatching(
+    /^.*\n\(export .* etcdctl alarm disarm\)\n.*\nthen run the same command again$/,
+  );
+  expect(() => requireAdoptableMembers({ ...facts, alarms }, [])).toThrow(
+    expect.objectContaining({ parts: expect.objectContaining({ next }) }),
+  );
+});
