@@ -1,4 +1,4 @@
-/** The diagnosis of units that an operator has stopped or masked. */
+/** The diagnosis of what an operator does by hand on a systemd host. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll } from 'vitest';

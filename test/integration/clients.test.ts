@@ -150,6 +150,9 @@ sampledTest('renewing a client certificate keeps its key and original options', 
   expect(serial).not.toBe(before.serial);
   expect([subject.CN, publicKeySha256]).toEqual(['', before.publicKeySha256]);
   expect(notAfter.getTime() - notBefore.getTime()).toBe(2_400 * 3_600_000);
+  const months = await cluster.must(['certs', 'client', 'db', '--expiry', '12m']);
+  expect(months.stderr).toContain('--expiry is 12 minutes; for 12 months, use 365d');
+  await cluster.must(['certs', 'client', 'db', '--expiry', '365d']);
 });
 
 sampledTest(

@@ -11,6 +11,7 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
+import { interruptAt } from '../support/interruption.js';
 import { rotatingVariant } from '../support/rotation.js';
 import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
@@ -37,14 +38,6 @@ function application(...args: string[]) {
   return runProgram(target.binaries.etcdctl, [...options, ...args], {
     env: { ETCDCTL_API: '3', ...etcdctlTimeouts },
   });
-}
-
-async function killDuringRestore(args: readonly string[]): Promise<void> {
-  const running = target.startCoordinator(args);
-  running.onLine((line) => {
-    if (line.startsWith('Stop etcd and move')) running.kill('SIGKILL');
-  });
-  expect((await running.ended).signal, running.stderr()).toBe('SIGKILL');
 }
 
 /** Converts numbers to strings, because etcdctl and the JSON gateway encode them differently. */
@@ -99,7 +92,8 @@ describe.runIf(needs('etcd 3.2', 'cfssl'))('migration from etcd 3.2', () => {
     await source.call('kv/deleterange', { key: base64('/app/99') });
     await source.call('kv/compaction', { revision: (await source.contents()).revision, physical: true });
     const before = await source.contents();
-    await killDuringRestore(migrate(...overTls(), ...confirmed));
+    const killed = await interruptAt(target, migrate(...overTls(), ...confirmed), 'Stop etcd', 'SIGKILL');
+    expect(killed.signal, killed.stderr).toBe('SIGKILL');
     expect(await source.contents()).toEqual(before);
     expect((await target.coordinator(['status'])).stdout).toContain('next: run the same migrate command');
 
@@ -126,7 +120,11 @@ describe.runIf(needs('etcd 3.2', 'cfssl'))('migration from etcd 3.2', () => {
 
   test("fails if the source is written to after its snapshot, and restore undo brings back the target's previous data", async () => {
     const args = migrate(...overTls(), '--replace', ...confirmed);
-    await killDuringRestore(args);
+    expectExit(
+      await interruptAt(target, args, 'Stop etcd', 'SIGINT'),
+      130,
+      /\ninterrupted; the cluster is down, and a migration .*\nnext: .* restore --resume\nor roll back: .* restore undo\n$/,
+    );
     await source.put('/app/late', 'after the snapshot');
     expectExit(await target.coordinator(['restore', '--resume']), 0, 'migrate');
     expectExit(await target.coordinator(args), 1, '/app/late');

@@ -5,6 +5,7 @@ import { createServer } from 'node:net';
 import { expect, test } from 'vitest';
 import { pasteCommand } from '../support/advice.js';
 import { clusterForTest, expectExit, rotatingEtcdVersion, type TestCluster } from '../support/index.js';
+import { interruptAt } from '../support/interruption.js';
 import { rotatingSample, rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { loseAddresses, powerOff } from '../worlds/loopback/faults.js';
@@ -92,11 +93,8 @@ if (secondCase === 'lost host') {
 }
 
 async function killAt(cluster: TestCluster, args: readonly string[], phase: string): Promise<void> {
-  const running = cluster.startCoordinator(args, longTimeout);
-  running.onLine((line) => {
-    if (line.startsWith(phase)) running.kill('SIGKILL');
-  });
-  expect((await running.ended).signal, running.stderr()).toBe('SIGKILL');
+  const { signal, stderr } = await interruptAt(cluster, args, phase, 'SIGKILL', longTimeout);
+  expect(signal, stderr).toBe('SIGKILL');
 }
 
 async function expectMoved(cluster: TestCluster): Promise<void> {

@@ -7,9 +7,11 @@ import { mkdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'vitest';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { pasteCommand } from '../support/advice.js';
 import { CoordinatorLink } from '../support/coordinator-link.js';
 import { rotatingEtcdVersion } from '../support/etcd-binaries.js';
 import { expectExit } from '../support/expectations.js';
+import { interruptAt } from '../support/interruption.js';
 import { mockSsh } from '../support/mock-ssh.js';
 import { killProcessesUsingDir } from '../support/process-table.js';
 import { runsCase } from '../support/rotating-cases.js';
@@ -73,6 +75,21 @@ async function run(args: readonly string[]) {
   const outcome = await running.ended;
   expectExit(outcome, 0);
   return { ...outcome, linkBytes: (served ?? link.bytes) - before };
+}
+
+/** Presses Ctrl-C while etcd is stopped, and follows the advice. Returns the output of both commands. */
+async function interruptAndResume(args: readonly string[], title: string, variables = {}): Promise<string> {
+  const options = { env: variables, timeoutMs: 2 * waitMs };
+  const outcome = await interruptAt(cluster, [...args, ...confirmed], 'Stop etcd', 'SIGINT', options);
+  const message = new RegExp(
+    `\ninterrupted; the cluster is down, and ${title} has not finished\nnext: (.*)\n$`,
+  );
+  expectExit(outcome, 130, message);
+  const resumed = await pasteCommand(message.exec(outcome.stderr)![1]!);
+  expectExit(resumed, 0);
+  const { problems } = JSON.parse((await cluster.coordinator(['status', '-o', 'json'])).stdout);
+  expect(problems.filter(({ id }: { id: string }) => id.endsWith('Unfinished'))).toEqual([]);
+  return outcome.stderr + resumed.stderr;
 }
 
 async function takeScheduledSnapshot(): Promise<void> {
@@ -222,6 +239,11 @@ describe.runIf(needs('s3'))('the routes that replace the data', () => {
     await route.check?.(stderr);
   });
 
+  for (const route of selected.filter(({ name }) => name === 'rebuild' && runsCase('losslessRoutes')))
+    test('an interrupted rebuild says that the cluster is down, and its advice finishes it', async () => {
+      await route.check?.(await interruptAndResume(await route.arrange(0), 'a rebuild', env));
+    });
+
   const losslessRoutes: Record<string, (context: TestContext) => Promise<void>> = {
     async migrate(context) {
       const source = await clusterForTest(context, { nodes: 1, name: 'source', version: '3.5.30' });
@@ -237,9 +259,7 @@ describe.runIf(needs('s3'))('the routes that replace the data', () => {
       expectExit(outcome, 0, '/service/db/ uses the target', 'stop kube-controller-manager');
     },
     async 'an address change'(context) {
-      const { stderr } = await cluster.must([...(await loseAddresses(cluster, context)), ...confirmed], {
-        timeoutMs: waitMs,
-      });
+      const stderr = await interruptAndResume(await loseAddresses(cluster, context), 'an address change');
       expect(stderr).not.toMatch(/Download|sending through this host/);
     },
   };

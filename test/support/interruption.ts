@@ -1,6 +1,6 @@
-/** Injects faults into a running bootstrap, either when it reports a phase or after a seeded random delay. */
+/** Injects faults into a running command, either when it reports a phase or after a seeded random delay. */
 
-import type { ProgramOutcome } from './programs.js';
+import type { ProgramOutcome, RunOptions } from './programs.js';
 import type { TestCluster } from './test-cluster.js';
 
 /** Prefixes of the progress lines that a first bootstrap writes to stderr, in order. */
@@ -41,6 +41,21 @@ export async function injectFaultAt(
   const outcome = await running.ended;
   await acted;
   return { injected: acted !== undefined, outcome };
+}
+
+/** Runs a command, and sends it a signal when it begins a phase. */
+export function interruptAt(
+  cluster: TestCluster,
+  args: readonly string[],
+  phase: string,
+  signal: NodeJS.Signals,
+  options?: RunOptions,
+): Promise<ProgramOutcome> {
+  const running = cluster.startCoordinator(args, options);
+  running.onLine((line) => {
+    if (line.trimStart().startsWith(phase)) running.kill(signal);
+  });
+  return running.ended;
 }
 
 /** A seeded generator (mulberry32) of numbers in [0, 1), so that the timing of a failure can be reproduced. */

@@ -1,4 +1,5 @@
 /** A cluster with a snapshot and with writes that were made after it. */
+
 import { readdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { expect } from 'vitest';
@@ -11,6 +12,7 @@ import {
   type TestNode,
   waitFor,
 } from '../../support/index.js';
+import { interruptAt } from '../../support/interruption.js';
 import { etcdctl } from './etcd-access.js';
 import { HealingWorld } from './healing-world.js';
 
@@ -83,11 +85,7 @@ export class RestoreWorld {
     phase: string,
     signal: NodeJS.Signals = 'SIGKILL',
   ): Promise<ProgramOutcome> {
-    const running = this.cluster.startCoordinator(args);
-    running.onLine((line) => {
-      if (line.startsWith(phase)) running.kill(signal);
-    });
-    return running.ended;
+    return interruptAt(this.cluster, args, phase, signal);
   }
 
   /** Returns all keys and values, and asserts that every member's local store has the same ones. */

@@ -1,4 +1,5 @@
-/** What operators do by hand with systemctl. The hosts are real, so the command of each task is run as printed. */
+/** What operators do by hand on a host. The hosts are real, so the command of each task is run as printed. */
+import { pollUntilMatches } from '../../../hosts/lab/commands.js';
 import type { Lab } from '../../../hosts/lab/lab.js';
 import type { Repair } from '../follower.js';
 import { degraded, type Incident, type Site } from '../incident.js';
@@ -28,6 +29,20 @@ export const systemdIncidents: readonly Omit<Incident<LabSite>, 'open'>[] = [
     name: 'systemctl-stop-both',
     expected: degraded('hostDown', 'etcd0'),
     stage: typeOn('etcd0', 'systemctl stop etcd-agent etcd'),
+  },
+  {
+    // An offline defragmentation as root has this effect.
+    name: 'database-owned-by-root',
+    expected: degraded('dataDirForbidden', 'etcd1'),
+    async stage({ lab }) {
+      const host = lab.host('etcd1');
+      await host.sh(
+        'chown root: /var/lib/etcd/default.etcd/member/snap/db && systemctl restart --no-block etcd',
+      );
+      const warnings = () => host.sh('journalctl -u etcd-agent -p warning -o cat');
+      await pollUntilMatches(/"problem":"dataDirForbidden"/, warnings);
+      return [{ hosts: ['etcd1'], task: 'chown', perform: ({ command }) => host.sh(command!) }];
+    },
   },
 ];
 
