@@ -207,6 +207,7 @@ function sentences(assessment: HealAssessment): HealStatus['seen'] {
     lines.push(['crashes', `etcd crashed ${recent} times in the last ${formatDuration(recentCrashMs)}`]);
   if (exits.text !== '' && observed.crashes.notStarted === undefined)
     lines.push(['lastEnd', `last etcd log line: ${exits.text.slice(0, 400)}`]);
+  if (observed.service.logCommand !== undefined) lines.push(['logCommand', observed.service.logCommand]);
   if (observed.journal !== undefined)
     lines.push([
       'repair',

@@ -99,6 +99,7 @@ export {
   isFault,
   type MemberFinding,
 } from './problems/diagnose-member.js';
+export { unreadableCertificateProblem, wrongPeerUrlProblem } from './problems/probed-problems.js';
 export {
   actionTexts,
   type Problem,

@@ -1,6 +1,7 @@
 /** The diagnosis of `etcd-agent status`. It adds the faults that an agent cannot report to the shared catalog. */
-import { quorum } from '@etcd-agent/etcd';
+import { isCertificateReadFailure, quorum } from '@etcd-agent/etcd';
 import type { ExpiryStatus } from '@etcd-agent/pki';
+import { shellWord } from '@etcd-agent/platform';
 import {
   certificateUse,
   commandAction,
@@ -15,13 +16,15 @@ import {
   problemOf,
   sortBySeverity,
   taskAction,
+  unreadableCertificateProblem,
   type Verdict,
   type WaitReason,
   type WaitRule,
   waitAction,
+  wrongPeerUrlProblem,
 } from '@etcd-agent/protocol';
 import { addAgainAdvice } from '../../host/state/retirement.js';
-import type { StatusFacts } from './facts.js';
+import type { MemberProbe, StatusFacts } from './facts.js';
 import { type ClusterHealth, isMemberResponding, type MemberHealth } from './health.js';
 
 export interface CertificateExpiry {
@@ -39,9 +42,10 @@ interface HostState extends StatusFacts {
 export function diagnoseHost(host: HostState): { verdict: Verdict; diagnosis: Problem[] } {
   const diagnosis = sortBySeverity([
     ...agentProblems(host),
+    ...unreadableCertificates(host),
     ...certificateProblems(host),
     // A retired node has no member, and its agent's last report is from before the retirement.
-    ...(host.retirement === undefined ? memberProblems(host) : []),
+    ...(host.retirement === undefined ? [...wrongPeerUrl(host), ...memberProblems(host)] : []),
   ]);
   return { verdict: verdictOf(host, diagnosis), diagnosis };
 }
@@ -122,9 +126,37 @@ function agentProblems(host: HostState): Problem[] {
   return problems;
 }
 
+function cannotReadCertificate({ failure }: MemberProbe): boolean {
+  return failure !== undefined && isCertificateReadFailure(failure.reason);
+}
+
+function unreadableCertificates(host: HostState): Problem[] {
+  const probes = host.probes.filter(cannotReadCertificate);
+  if (probes[0] === undefined) return [];
+  const impact = { ...localFault(host), nodes: probes.map(({ node }) => node) };
+  return [unreadableCertificateProblem(impact, portOf(probes[0].endpoint), 'coordinator')];
+}
+
+function portOf(url: string): number {
+  return Number(url.split(':').at(-1));
+}
+
+function wrongPeerUrl({ spec, probes }: HostState): Problem[] {
+  const member = probes
+    .find(({ servesReads }) => servesReads)
+    ?.members?.find(({ name }) => name === spec?.node);
+  if (spec === undefined || member === undefined) return [];
+  const desired = spec.etcd.initialAdvertisePeerURLs;
+  const known = [...desired, ...(spec.initialCluster.find(({ name }) => name === spec.node)?.peerURLs ?? [])];
+  if (member.peerURLs.some((url) => known.includes(url))) return [];
+  const problem = wrongPeerUrlProblem([{ ...member, desiredURL: desired.join() }], 'coordinator');
+  // Only the coordinator knows whether it is moving the node.
+  return [{ ...problem, action: conditional('unless an address change is unfinished', problem.action) }];
+}
+
 function certificateProblems(host: HostState): Problem[] {
   const due = host.expiries.filter(({ status }) => status !== 'good');
-  const isRejected = host.cluster?.health === 'tlsFailure';
+  const isRejected = host.cluster?.health === 'tlsFailure' && !host.probes.some(cannotReadCertificate);
   if (due.length === 0 && !isRejected) return [];
   const isUnusable = isRejected || due.some(({ status }) => status === 'expired');
   const isRenewed = due.length > 0 && due.every(({ name }) => certificateUse(name) === 'loaded');
@@ -165,7 +197,7 @@ function memberProblems(host: HostState): Problem[] {
     {
       node,
       dataDir: spec?.etcd.dataDir ?? '',
-      ports: [...new Set(listeners.map((url) => Number(url.split(':').at(-1))))],
+      ports: [...new Set(listeners.map(portOf))],
       waits,
       durations: Object.fromEntries(lasting.map((rule) => [rule, Number.POSITIVE_INFINITY])),
       healing: activity?.pausedUntil ? 'paused' : mode,
@@ -191,8 +223,11 @@ function memberProblems(host: HostState): Problem[] {
     .filter(
       (each) => each.health !== 'healthy' && !(each.node === node ? isOwnExplained : areOthersExplained),
     )
-    .map((each) => each.node);
+    .map((each) => each.node)
+    .filter((name) => !host.probes.some((probe) => probe.node === name && cannotReadCertificate(probe)));
   if (hosts.length === 0) return problems;
+  const logFile = hosts.includes(node) ? host.etcdLog : undefined;
+  const evidence = logFile === undefined ? {} : { log: `tail -n 100 ${shellWord(logFile)}` };
   const unexplained = problemOf('memberUnhealthy', {
     nodes: hosts,
     severity: 'warning',
@@ -200,7 +235,7 @@ function memberProblems(host: HostState): Problem[] {
     consequence: outage,
     actions: [
       waitAction('the member recovers, or its agent finds the cause, normally within a minute'),
-      conditional('if this lasts longer', fixLoggedError({ hosts, evidence: {} })),
+      conditional('if this lasts longer', fixLoggedError({ hosts, evidence })),
     ],
   });
   return [...problems, unexplained];

@@ -27,6 +27,10 @@ const failing = (kind: 'unreachable' | 'tls' | 'deadline') => ({
 });
 const down = (index: number, kind: 'unreachable' | 'tls' = 'unreachable') =>
   probe(index, { ...failing(kind), status: undefined });
+const outOfDescriptors: MemberProbe = {
+  ...down(0),
+  failure: { kind: 'tls', reason: 'tlsv1 alert internal error' },
+};
 const etcdctl: EtcdctlFacts = {
   program: '/usr/bin/etcdctl',
   defaultsToV3: true,
@@ -145,6 +149,21 @@ test('the cause leads, with the words and the action of the shared catalog', () 
 
 test.each<[string, Partial<StatusFacts>, string[]]>([
   ['outdated reports', reporting({ rule: 'quorumLost' }, { rule: 'noSpace' }, { rule: 'hostSilent' }), []],
+  [
+    'a lack of file descriptors',
+    { probes: [outOfDescriptors, probe(1), probe(2)] },
+    ['certificateUnreadable'],
+  ],
+  [
+    'a lack of file descriptors on the only member',
+    { probes: [outOfDescriptors] },
+    ['certificateUnreadable'],
+  ],
+  [
+    'an interrupted restore',
+    { ...reporting({ rule: 'operation' }), probes: [down(0), down(1), down(2)] },
+    ['missedRestore'],
+  ],
   ['a routine wait', reporting({ rule: 'render' }), []],
   [
     'a dead peer',
@@ -171,4 +190,25 @@ test('a wait degrades the verdict only once the agent says that it has lasted', 
   const { activity } = reporting({ rule: 'accessDenied' });
   expect(documentOf({ activity }).verdict).toBe('serving');
   expect(documentOf({ activity: { ...activity, degrading: ['accessDenied'] } }).verdict).toBe('degraded');
+});
+
+test.each([
+  ['https://new:2380', []],
+  ['https://old:2380', []],
+  ['http://new:2380', [expect.stringMatching(/^unless .* member update 0 --peer-urls https:..new:2380$/)]],
+])('a member that is listed as %s is corrected only if its spec lacks that URL', (url, expected) => {
+  const spec = {
+    ...healthy.spec,
+    node: 'etcd0',
+    etcd: { initialAdvertisePeerURLs: ['https://new:2380'] },
+    initialCluster: [{ name: 'etcd0', peerURLs: ['https://old:2380'] }],
+  } as never;
+  const members = [{ id: '0', name: 'etcd0', role: 'voter', peerURLs: [url] }] as never;
+  const { diagnosis } = documentOf({ spec, probes: [probe(0, { members })] });
+  expect(diagnosis.map(({ action }) => action.text)).toEqual(expected);
+});
+
+test("without systemd, the advice names etcd's log file", () => {
+  const document = documentOf({ etcdLog: '/state/etcd.log', probes: [down(0), probe(1), probe(2)] });
+  expect(statusTable(document)).toContain('tail -n 100 /state/etcd.log');
 });

@@ -17,6 +17,8 @@ export interface StatusFacts {
   readonly now: Date;
   readonly stateDir: string;
   readonly serviceManager: 'systemd' | 'process';
+  /** Undefined if etcd logs to the journal. */
+  readonly etcdLog?: string | undefined;
   readonly agentPid: number | undefined;
   readonly identity: Pick<StoredIdentity, 'cluster' | 'node'> | undefined;
   readonly token: Pick<JoinToken, 'node' | 'expiresAt'> | undefined;

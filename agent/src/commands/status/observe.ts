@@ -71,6 +71,7 @@ export async function observeStatus(
     now: new Date(),
     stateDir: config.stateDir,
     serviceManager: host.services.kind,
+    etcdLog: host.services.kind === 'process' ? paths.etcdLog : undefined,
     agentPid,
     identity,
     token,

@@ -51,7 +51,10 @@ test('a problem that needs an operator is logged as a warning, once', async ({ o
     files: { writeAtomic: async () => {} },
     log: { debug() {}, warn: (...args: unknown[]) => warnings.push(args) },
   } as unknown as AgentHost;
-  const waiting = ['startEtcd', 'writesLost'].map((rule) => ({ rule, reason: 'why' }));
+  const waiting = [
+    ...['startEtcd', 'writesLost'].map((rule) => ({ rule, reason: 'why' })),
+    ...['rejoinDataGone', 'defragment'].map((rule) => ({ rule, cause: 'notPaused', reason: 'why' })),
+  ];
   const assessment = { observed: observed(), plan: { waiting } } as unknown as HealAssessment;
   function countRound() {
     rounds += 1;
@@ -65,5 +68,8 @@ test('a problem that needs an operator is logged as a warning, once', async ({ o
   report.start();
   onTestFinished(() => report.close());
   await expect.poll(() => rounds, { timeout: 20_000 }).toBeGreaterThan(2);
-  expect(warnings).toEqual([[{ problem: 'writesLost' }, 'why']]);
+  expect(warnings).toEqual([
+    [{ problem: 'writesLost' }, 'why'],
+    [{ problem: 'dataMissing' }, 'why'],
+  ]);
 });

@@ -2,7 +2,14 @@
  * Reports what the running agent is doing: as the status line for systemd, and as a file in the run directory for
  * `etcd-agent status`. The file is written only when its content changes, so an idle agent writes nothing.
  */
-import { certificateUse, degradesCluster, type NodeObservation, problemIdOf } from '@etcd-agent/protocol';
+import {
+  certificateUse,
+  degradesCluster,
+  isFault,
+  type NodeObservation,
+  problemCatalog,
+  problemIdOf,
+} from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { certificateViews } from '../../certificates/node-keys.js';
 import type { HealAssessment } from '../../heal/assessment.js';
@@ -119,12 +126,16 @@ export class ActivityReport {
     this.written = text;
   }
 
-  /** Logs each problem once, when it starts to degrade the cluster. Its earlier events are only informational. */
+  /** Logs each problem once, when it degrades the cluster or a pause blocks its repair. Its events are only informational. */
   private warnAboutProblems({ waiting, degrading = [] }: AgentActivity): void {
-    for (const wait of waiting)
-      if (degrading.includes(wait.rule) && !this.warned.includes(wait.rule))
-        this.host.log.warn({ problem: problemIdOf(wait) }, wait.reason);
-    this.warned = degrading;
+    const problems = waiting.filter(
+      (wait) =>
+        degrading.includes(wait.rule) ||
+        (wait.cause === 'notPaused' && isFault(problemCatalog[problemIdOf(wait)])),
+    );
+    for (const wait of problems)
+      if (!this.warned.includes(wait.rule)) this.host.log.warn({ problem: problemIdOf(wait) }, wait.reason);
+    this.warned = problems.map(({ rule }) => rule);
   }
 
   private activity(): AgentActivity {

@@ -36,7 +36,7 @@ export function explainSections(
   return [
     {
       head: isOutdated
-        ? 'Seen by its own agent, before this host failed to read from the member'
+        ? 'Seen by its own agent, over an existing connection or before this host failed to read'
         : 'Seen by its own agent',
       lines:
         healing === undefined
@@ -61,7 +61,7 @@ function ownReportLines(status: HealStatus): string[] {
   const last = history.at(-1);
   return [
     `etcd state: ${localEtcdState(status)} for ${ageText(view.etcdForMs)}; member ${view.memberId ?? 'none'}, generation ${view.generation}`,
-    ...seen.map(({ text }) => text),
+    ...seen.map(({ what, text }) => (what === 'logCommand' ? `etcd log: ${text}` : text)),
     ...(last === undefined
       ? []
       : [

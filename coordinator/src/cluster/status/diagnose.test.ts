@@ -470,6 +470,11 @@ test('a crash is explained with the log command that the agent reports, or with 
     stepsOf({ n0: { etcd: 'silent', waits: [waitOf('etcdCrashes/startsFail', evidence)] } });
   expect(steps({ log: 'tail etcd.log' })).toMatch(/: tail etcd.log$/);
   expect(steps()).toMatch(/: journalctl -u etcd -n 50$/);
+  const seen = [
+    { what: 'crashes', text: 'etcd crashed twice' },
+    { what: 'logCommand', text: 'tail etcd.log' },
+  ];
+  expect(stepsOf({ n1: { healing: { seen } } })).toMatch(/on n1, .*: tail etcd.log$/);
 });
 
 test('without a member list, removed members do not count as voters', () => {

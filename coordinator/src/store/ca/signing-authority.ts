@@ -91,7 +91,11 @@ export async function readAuthority(
       cause,
       next,
     });
-  if (known === undefined) throw broken(`${certificateFile} is missing`, 'the state directory is incomplete');
+  if (known === undefined)
+    throw broken(
+      `${certificateFile} is missing`,
+      'the state directory is incomplete, or --state or COORDINATOR_STATE names the wrong directory',
+    );
   if (stored === undefined) throw broken(`${keyFile} is missing`, 'the state directory is incomplete');
   try {
     const certificates = splitCertificates(known);

@@ -59,6 +59,7 @@ export function isFault({ group }: Pick<MemberFinding, 'group'>): boolean {
 
 function explains(cause: MemberFinding, { id, group, member }: MemberFinding): boolean {
   if (id === 'lowDiskSpace') return cause.id === 'diskFull' || cause.id === 'noSpaceForRepair';
+  if (id === 'quorumLost') return cause.id === 'missedRestore';
   if (id === 'maintenancePending') return !member.serves;
   if (id === 'damageNotRepaired') return cause.group === 'data';
   if (group === 'slowness') return cause.id === 'diskStalled' || !member.serves;

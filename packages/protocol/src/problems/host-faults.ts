@@ -114,7 +114,7 @@ export const hostFaults = {
     actions: ({ nodes, ports }) => [
       taskAction(
         nodes,
-        "stop the program that is using etcd's port",
+        "stop the program that is using etcd's port (etcd then starts within a minute)",
         `ss -ltnp ${ports.map((port) => `sport = :${port}`).join(' or ')}`.trimEnd(),
       ),
     ],

@@ -163,7 +163,7 @@ async function healedView(
 function watchInterruptedFailure({ nodeAddress }: FaultTarget): Failure {
   return new Failure({
     exit: 'interrupted',
-    what: `no longer watching; the agent on ${nodeAddress.name} continues the repair`,
+    what: `no longer watching; the agent on ${nodeAddress.name} continues on its own`,
     next: `to watch progress: ${coordinator()} events --node ${nodeAddress.name} --follow`,
   });
 }

@@ -1,18 +1,11 @@
 /** Notes on self-healing and the webhook. None of them degrades the cluster. */
 
-import {
-  conditional,
-  editTopology,
-  fixLoggedError,
-  formatDuration,
-  problemOf,
-  taskAction,
-} from '@etcd-agent/protocol';
+import { conditional, editTopology, formatDuration, problemOf, taskAction } from '@etcd-agent/protocol';
 import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { ClusterSummary } from '../cluster-summary.js';
-import { advisedActions, coordinatorAction } from './actions.js';
+import { advisedActions, coordinatorAction, fixLoggedErrorOn } from './actions.js';
 import type { ClusterProblem } from './problem-ids.js';
 
 export function findHealingNotes(summary: ClusterSummary): ClusterProblem[] {
@@ -37,7 +30,7 @@ function findCrashes(summary: ClusterSummary): ClusterProblem[] {
       severity: 'note',
       cause: [...new Set(crashes.map(({ reason }) => reason))].join('; '),
       consequence: 'It is running again',
-      actions: [conditional('unless you have fixed the cause', fixLoggedError({ hosts, evidence: {} }))],
+      actions: [conditional('unless you have fixed the cause', fixLoggedErrorOn(hosts, summary))],
     }),
   ];
 }

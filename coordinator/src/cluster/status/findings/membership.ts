@@ -1,10 +1,9 @@
 /** Finds changes that were made to etcd's member list by hand. */
 
-import { commandAction, problemOf, waitAction } from '@etcd-agent/protocol';
-import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { commandAction, problemOf, waitAction, wrongPeerUrlProblem } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { findMemberEntry } from '../../members/plan/member-states.js';
-import { type ClusterSummary, namesOf } from '../cluster-summary.js';
+import type { ClusterSummary } from '../cluster-summary.js';
 import type { MemberRow } from '../members.js';
 import type { Outage } from './outage.js';
 import type { ClusterProblem } from './problem-ids.js';
@@ -59,20 +58,7 @@ export function findWrongPeerUrls({
     const known = [peerURL, ...(record?.members.find((each) => each.name === name)?.peerURLs ?? [])];
     return member === undefined || member.peerURLs.some((url) => known.includes(url))
       ? []
-      : { ...member, peerURL };
+      : { ...member, desiredURL: peerURL };
   });
-  if (wrong.length === 0) return [];
-  const updates = wrong.map(
-    ({ id, peerURL }) => `etcdctl member update ${id} --peer-urls ${shellQuote(peerURL)}`,
-  );
-  return [
-    problemOf('peerUrlWrong', {
-      nodes: namesOf(wrong),
-      severity: 'warning',
-      cause: 'the member list has another peer URL than the topology, probably from etcdctl member update',
-      detail: wrong.map(({ name, peerURLs }) => `${name} is listed as ${peerURLs.join()}`).join('\n'),
-      consequence: 'The other members cannot connect to it',
-      actions: [commandAction(`eval "$(${coordinator()} env)"; ${updates.join(' && ')}`)],
-    }),
-  ];
+  return wrong.length === 0 ? [] : [wrongPeerUrlProblem(wrong, coordinator())];
 }

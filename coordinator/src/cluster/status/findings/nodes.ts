@@ -5,7 +5,6 @@ import {
   commandAction,
   conditional,
   describeFindings,
-  fixLoggedError,
   isFault,
   type MemberFinding,
   problemOf,
@@ -17,6 +16,7 @@ import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { type ClusterSummary, namesOf } from '../cluster-summary.js';
 import type { NodeState } from '../node-states.js';
+import { fixLoggedErrorOn } from './actions.js';
 import { findHostProblems } from './hosts.js';
 import { memberFindings } from './member-findings.js';
 import { findUnknownMembers, findWrongPeerUrls } from './membership.js';
@@ -109,7 +109,7 @@ function findUnexplained(
         consequence,
         actions: [
           waitAction('the member recovers, or its agent finds the cause, normally within a minute'),
-          conditional('if this lasts longer', fixLoggedError({ hosts, evidence: {} })),
+          conditional('if this lasts longer', fixLoggedErrorOn(hosts, summary)),
         ],
       }),
   ];

@@ -1,6 +1,6 @@
 import type { CatalogId, Problem } from '@etcd-agent/protocol';
 
-/** The problems that only the coordinator can find. docs/reference/problems.md lists these and those of the catalog. */
+/** The problems that no agent reports. docs/reference/problems.md lists these and those of the catalog. */
 export const coordinatorProblemIds = [
   'agentDown',
   'agentRejected',

@@ -1,10 +1,10 @@
 /** Problems with authentication, certificates and CAs. */
 
 import { isCertificateReadFailure } from '@etcd-agent/etcd';
-import { conditional, problemOf, taskAction } from '@etcd-agent/protocol';
+import { problemOf, unreadableCertificateProblem } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { rotationAdvice } from '../../../store/ca/rotation-record.js';
-import type { ClusterSummary } from '../cluster-summary.js';
+import { type ClusterSummary, namesOf } from '../cluster-summary.js';
 import { certificateExitCode, certificateWarnings, renewalCommands } from '../security/certificates.js';
 import { caRotationText } from '../security/rotation.js';
 import { advisedActions, coordinatorAction } from './actions.js';
@@ -23,10 +23,13 @@ export function findTlsFailures(summary: ClusterSummary): ClusterProblem[] {
   const reasons = isLocal
     ? ["this host's operator certificate has expired"]
     : tlsFailures.map(({ reason }) => reason);
-  const unreadable = tlsFailures
-    .filter(({ reason }) => isCertificateReadFailure(reason))
-    .map(({ node }) => node);
-  if (unreadable.length > 0) return [unreadableCertificate(unreadable, summary)];
+  const unreadable = summary.nodes.filter(({ name }) =>
+    tlsFailures.some(({ node, reason }) => node === name && isCertificateReadFailure(reason)),
+  );
+  if (unreadable[0] !== undefined) {
+    const impact = { nodes: namesOf(unreadable), severity: outageSeverity(summary) };
+    return [unreadableCertificateProblem(impact, unreadable[0].clientPort, coordinator())];
+  }
   if (tlsFailures.length > 0)
     return [
       problemOf('tlsFailure', {
@@ -51,27 +54,6 @@ export function findTlsFailures(summary: ClusterSummary): ClusterProblem[] {
       actions: next.length > 0 ? advisedActions(next.join('\n')) : [coordinatorAction('restart --pending')],
     }),
   ];
-}
-
-function unreadableCertificate(nodes: readonly string[], summary: ClusterSummary): ClusterProblem {
-  const port = summary.nodes.find(({ name }) => name === nodes[0])?.clientPort;
-  return problemOf('certificateUnreadable', {
-    nodes,
-    severity: outageSeverity(summary),
-    cause: 'etcd cannot read its certificate: it has run out of file descriptors, or the files were changed',
-    consequence: 'The member rejects new connections',
-    actions: [
-      taskAction(
-        nodes,
-        'find and stop a client that leaks connections',
-        `ss -tn state established sport = :${port}`,
-      ),
-      conditional(
-        'if there is none, and the agent does not restore the files',
-        coordinatorAction('certs renew'),
-      ),
-    ],
-  });
 }
 
 export function findSecurityProblems(summary: ClusterSummary): ClusterProblem[] {

@@ -6,7 +6,6 @@ import {
   commandAction,
   conditional,
   editTopology,
-  fixLoggedError,
   formatBytes,
   problemCatalog,
   problemIdOf,
@@ -22,7 +21,7 @@ import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { quotaBytesMax } from '../../../base/sizes.js';
 import type { ClusterSummary } from '../cluster-summary.js';
 import type { ClusterStatusInputs } from '../gather.js';
-import { coordinatorAction } from './actions.js';
+import { coordinatorAction, fixLoggedErrorOn } from './actions.js';
 import type { ClusterProblem } from './problem-ids.js';
 
 /** Low enough to leave time to find the writer before NOSPACE. */
@@ -138,10 +137,8 @@ function usageText(summary: ClusterSummary): string {
   return `${quotaWait(summary)?.reason ?? usage}\nto see who writes the most: ${coordinator()} data top`;
 }
 
-function findFailedWrites(
-  { failedWrites, rejectsWrites }: ClusterSummary,
-  members: readonly ClusterProblem[],
-): ClusterProblem[] {
+function findFailedWrites(summary: ClusterSummary, members: readonly ClusterProblem[]): ClusterProblem[] {
+  const { failedWrites, rejectsWrites } = summary;
   const failed = failedWrites.filter(({ kind }) => kind !== 'alarmed' && kind !== 'unreachable');
   const isTooLarge = failed.some(({ kind }) => kind === 'tooLarge');
   if (failed.length === 0 || (!isTooLarge && members.some(({ severity }) => severity !== 'note'))) return [];
@@ -155,7 +152,7 @@ function findFailedWrites(
       actions: [
         isTooLarge
           ? editTopology({ apply: suggestedApplyCommand() }, 'raise or remove etcd.maxRequestBytes')
-          : fixLoggedError({ hosts, evidence: {} }),
+          : fixLoggedErrorOn(hosts, summary),
       ],
     }),
   ];
