@@ -488,3 +488,10 @@ test('a stalled disk is named even if it keeps the agent from observing its host
   Object.assign(facts.agents.failures[0]!, { healing: { waiting: [waitOf('diskStalled')] } });
   expect(diagnose(facts).problems).toMatchObject([{ id: 'diskStalled', nodes: ['n2'] }]);
 });
+
+test("a node's damaged record in the state directory is reported once", () => {
+  const staged: Staged = { n2: { failure: 'stateDamaged' } };
+  const damage = { stateDir: '/state', files: [{ path: 'nodes/n2.json', why: 'it is not JSON' }] };
+  expect(listOf(staged, { stateDir: { damage, exposedKeys: [] } })).toEqual(['stateDamaged']);
+  expect(listOf(staged)).toEqual(['agentRejected n2']);
+});

@@ -13,6 +13,7 @@ import {
 import type { Failure, FailureDetails } from '../../base/failure.js';
 import { readAdoptedPki } from '../../store/ca/adopted.js';
 import type { CertificateRow } from '../../store/ca/ledger/certificate-row.js';
+import { DamagedStateFailure } from '../../store/state/damaged-file.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { connectToAgents, type FailedAgent } from '../agents/query-agents.js';
 import type { AgentConnections } from '../link/connect.js';
@@ -42,7 +43,15 @@ export interface AgentStatusRow {
 export interface AgentFailure extends FailureDetails {
   readonly node: string;
   /** `refused` means that the host has no listener on the port, and `notEnrolled` that the agent there is not ours. */
-  readonly kind: 'refused' | 'noRoute' | 'timeout' | 'unresolved' | 'slow' | 'notEnrolled' | 'other';
+  readonly kind:
+    | 'refused'
+    | 'noRoute'
+    | 'timeout'
+    | 'unresolved'
+    | 'slow'
+    | 'notEnrolled'
+    | 'stateDamaged'
+    | 'other';
   /** Set if the agent responds but cannot observe its host, as with a stalled disk. */
   readonly healing?: HealStatus | undefined;
 }
@@ -134,6 +143,7 @@ function agentFailure({ nodeAddress, failure }: FailedAgent): AgentFailure {
 function failureKind(failure: Failure): AgentFailure['kind'] {
   const { cause } = failure;
   if (failure instanceof SlowAgentFailure) return 'slow';
+  if (failure instanceof DamagedStateFailure) return 'stateDamaged';
   if (cause instanceof LinkError) return 'noRoute';
   if (!(cause instanceof DialError)) return 'other';
   if (cause.stage === 'resolve') return 'unresolved';

@@ -88,10 +88,12 @@ function unmanagedConsequence(id: HostProblemId): string {
 
 function hostProblemId(
   node: NodeState,
-  { availability, nodes, record }: ClusterSummary,
+  { availability, nodes, record, facts }: ClusterSummary,
 ): HostProblemId | undefined {
   const { failure, reachedBy } = node;
   if (failure === undefined || node.waits.some(({ rule }) => rule === 'diskStalled')) return undefined;
+  if (failure.kind === 'stateDamaged')
+    return facts.stateDir?.damage === undefined ? 'agentRejected' : undefined;
   if (failure.kind === 'unresolved') return 'agentUnreachable';
   if (failure.kind === 'slow') return 'agentUnresponsive';
   if (record?.completedAt !== undefined && isReinstalled(node)) return 'hostReinstalled';
