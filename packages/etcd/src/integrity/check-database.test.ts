@@ -97,6 +97,26 @@ test.each([
   expect(await check(file)).toEqual({ kind: 'damaged', reason });
 });
 
+test.each([
+  ['inside a value', 5],
+  ['that holds only the tail of a value', 6],
+])('a zeroed block %s is reported with its key', async (_, block) => {
+  const storedKey = revisionKey(4).toString('hex');
+  expect(await check(largeLeaf().fill(0, block * pageBytes, (block + 1) * pageBytes))).toEqual({
+    kind: 'sound',
+    warnings: [],
+    zeroed: { count: 1, records: [{ revision: 4, key: 'key-4', storedKey, digest: expect.any(String) }] },
+  });
+});
+
+test('the zero that ends a Kubernetes object is not reported if it begins a block', async () => {
+  for (const bytes of range(3_900, 4_100)) {
+    const object = encodeMessage('key', 4n, 4n, 1n, `${'v'.repeat(bytes)}\x1a\0\x22\0`);
+    const file = database({ revisions: [2, 3, 4, 5], value: (each) => (each === 4 ? object : record(each)) });
+    expect(await check(file)).toEqual({ kind: 'sound', warnings: [] });
+  }
+});
+
 test('skipped revisions, and a value that resembles a page, only cause a warning', async () => {
   expect(await check(database({ revisions: [2, 3, 9] }))).toEqual({
     kind: 'sound',

@@ -9,9 +9,10 @@ import { type BoltEntry, BoltError, type Page } from '../disk/bolt-page.js';
 import { findLostRecords, readStoreState } from './lost-records.js';
 import { isRevisionKey, RecordCheck } from './record-check.js';
 import { TimeLimitError, TreeCheck } from './tree-check.js';
+import { ZeroedBlockCheck, type ZeroedRecords } from './zeroed-blocks.js';
 
 export type DatabaseVerdict =
-  | { readonly kind: 'sound'; readonly warnings: readonly string[] }
+  | { readonly kind: 'sound'; readonly warnings: readonly string[]; readonly zeroed?: ZeroedRecords }
   | { readonly kind: 'damaged'; readonly reason: string }
   | { readonly kind: 'unknown'; readonly reason: string };
 
@@ -71,10 +72,14 @@ async function checkBuckets(file: BoltFile, trees: TreeCheck): Promise<DatabaseV
 
   const state = await readStoreState(file);
   const records = new RecordCheck(state.compacted);
-  await trees.check(keys, (entry, page) => records.add(entry, page));
+  const zeroed = new ZeroedBlockCheck();
+  await trees.check(keys, (entry, page) => {
+    records.add(entry, page);
+    zeroed.add(entry, page);
+  });
   const warnings = [...trees.warnings, ...(await findLostRecords({ file, state, trees, records }))];
   if (records.newest > 0 && state.index === undefined) warnings.push('the consistent index is missing');
-  return { kind: 'sound', warnings };
+  return { kind: 'sound', warnings, ...zeroed.result() };
 }
 
 /** Buckets that a later etcd adds may have any content. */
