@@ -289,6 +289,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/webhook.test.ts': 60,
   'test/integration/verify-without-state.test.ts': 10,
   'test/integration/wrong-snapshot.test.ts': 100,
+  'test/integration/zeroed-blocks.test.ts': 100,
   'test/worlds/simulated/every-step.test.ts': 35,
   'test/worlds/simulated/operation-steps.test.ts': 90,
   'test/worlds/simulated/planted-bugs.test.ts': 130,

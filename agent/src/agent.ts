@@ -8,6 +8,7 @@ import { agentMethods, type MemberSpec, serveRpc } from '@etcd-agent/protocol';
 import { Adoption } from './adopt/adoption.js';
 import { DamagedBackups } from './backup/damage/damaged-backups.js';
 import { Scrubber } from './backup/damage/scrubber.js';
+import { ZeroedValueWatch } from './backup/damage/zeroed-value-watch.js';
 import { SnapshotDirectoryWatch } from './backup/directory/directory-watch.js';
 import { HostSalvage } from './backup/history/host-salvage.js';
 import { KeyHistory } from './backup/history/key-history.js';
@@ -122,10 +123,13 @@ export async function startAgent(
     locate: (sha256) => snapshots.locate(sha256),
     store: () => snapshots.store(),
     isDiscarded: (takenAt) => history.isDiscarded(takenAt),
+    cleanTimes: () => snapshots.marks.cleanTimes(),
   });
   uploader.start();
   const keyHistory = new KeyHistory(host, reconciler.healer, snapshots);
   keyHistory.start();
+  const zeroed = new ZeroedValueWatch(host, reconciler.healer, snapshots, history, keyHistory);
+  zeroed.start();
   const contents = new SnapshotContents(host, snapshots, keyHistory);
   const salvage = new HostSalvage(host, reconciler.healer, snapshots, history, keyHistory);
   const grants = new SnapshotGrants(clock);
@@ -224,6 +228,7 @@ export async function startAgent(
         keyHistory.close(),
         schedule.close(),
         scrubber.close(),
+        zeroed.close(),
         certificates.close(),
         stateFiles.close(),
         disks.close(),
@@ -255,6 +260,7 @@ export async function startAgent(
       contents,
       salvage,
       grants,
+      zeroed,
       keyHistory,
       budget,
       schedule,

@@ -13,6 +13,7 @@ import { type EventLog, openEventLog } from '../host/state/events.js';
 import type { StoredIdentity } from '../host/state/store.js';
 import { effectiveSpec } from '../member/config/effective-spec.js';
 import type { WalTracker } from '../member/data/wal-tracker.js';
+import type { ZeroedValues } from '../member/data/zeroed-values.js';
 import { ActiveConditions } from './active-conditions.js';
 import type { HealAssessment } from './assessment.js';
 import { BootGuard } from './boot-guard.js';
@@ -184,6 +185,10 @@ export class Healer {
 
   get transfers(): TransferHistory {
     return this.observer.transfers;
+  }
+
+  get zeroed(): ZeroedValues {
+    return this.observer.database.zeroed;
   }
 
   get credentials(): Credentials | undefined {

@@ -2,6 +2,7 @@
 
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { Adoption } from '../adopt/adoption.js';
+import type { ZeroedValueWatch } from '../backup/damage/zeroed-value-watch.js';
 import type { SnapshotDirectoryWatch } from '../backup/directory/directory-watch.js';
 import type { HostSalvage } from '../backup/history/host-salvage.js';
 import type { KeyHistory } from '../backup/history/key-history.js';
@@ -43,6 +44,7 @@ export interface RpcCallContext {
   readonly contents: SnapshotContents;
   readonly salvage: HostSalvage;
   readonly grants: SnapshotGrants;
+  readonly zeroed: ZeroedValueWatch;
   readonly keyHistory: KeyHistory;
   readonly budget: DiskBudget;
   readonly schedule: SnapshotSchedule;

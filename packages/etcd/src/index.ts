@@ -153,6 +153,16 @@ export {
   memberIdFromUint64,
 } from './ids.js';
 export { checkDatabase, type DatabaseVerdict } from './integrity/check-database.js';
+export { type ZeroedRecord, zeroedValueDigest } from './integrity/zeroed-blocks.js';
+export {
+  formatZeroedKey,
+  limitZeroed,
+  matchRecords,
+  type RecordMatch,
+  writeMatcher,
+  zeroedRecordId,
+  zeroedWarnings,
+} from './integrity/zeroed-evidence.js';
 export type {
   GuardedPut,
   KeyClient,
@@ -203,6 +213,7 @@ export {
   valueDigest,
 } from './review/scan-snapshot.js';
 export * as salvage from './salvage/index.js';
+export { possibleWrites } from './salvage/match-base.js';
 export { hasWalHole } from './salvage/wal-hole.js';
 export { boltFile } from './testing/bolt-writer.js';
 export { elfArchitecture, elfHeadBytes } from './versions/elf.js';

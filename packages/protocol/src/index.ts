@@ -278,6 +278,7 @@ export {
 } from './schemas/spec/s3.js';
 export {
   clusterFromSnapshotName,
+  defaultSnapshotMaxAgeMs,
   describeDefect,
   isFutureTimestamp,
   revisionFromSnapshotName,
@@ -294,6 +295,7 @@ export {
   snapshotsToPrune,
   storedSnapshotSchema,
   storedSnapshotsMax,
+  zeroedRecordSchema,
 } from './schemas/spec/snapshots.js';
 export {
   serializeWebhookConfig,

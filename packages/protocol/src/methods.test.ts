@@ -43,6 +43,7 @@ describe("the agent's RPC methods", () => {
       'snapshot.list': 'coordinator',
       'snapshot.defects': 'coordinator',
       'snapshot.check': 'coordinator',
+      'snapshot.zeroed': 'coordinator',
       'snapshot.begin': 'coordinator',
       'snapshot.piece': 'coordinator',
       'snapshot.beginBinary': 'coordinator',

@@ -88,6 +88,7 @@ export class BackupHost {
       locate: (sha256) => snapshots.locate(sha256),
       store: () => snapshots.store(),
       isDiscarded: (at) => discarded.isDiscarded(at),
+      cleanTimes: () => snapshots.marks.cleanTimes(),
     });
     this.budget = new agentModules.DiskBudget(host, healer, snapshots, {
       storedBytes: () => this.disk.usedBytes(logDir),

@@ -21,6 +21,7 @@ import {
 } from './archive/layout.js';
 import { exportDeleted } from './changes/export-deleted.js';
 import { listChanges } from './changes/list-changes.js';
+import { loggedValues } from './logged-values.js';
 import { convertToSnapshot, type ReplayOptions, readUploadedSegments, replayLog } from './replay/replay.js';
 import { keepSelectedKeys } from './replay/select-keys.js';
 import { salvageJobs } from './salvage/salvage-jobs.js';
@@ -32,6 +33,7 @@ const logJobs = {
   countDated,
   changes: listChanges,
   exportDeleted,
+  loggedValues,
   replay: replayToSnapshot,
 };
 export type HistoryJobs = typeof logJobs & typeof snapshotJobs & typeof salvageJobs;

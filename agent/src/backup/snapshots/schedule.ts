@@ -32,6 +32,7 @@ import {
   expiredDefectiveSnapshots,
   expiredSnapshots,
   inCreationOrder,
+  lastTakenBy,
   snapshotsAheadOf,
 } from './retention/snapshot-order.js';
 import type { SnapshotHistory } from './snapshot-history.js';
@@ -356,10 +357,11 @@ export class SnapshotSchedule {
     const defective = await (await this.snapshots.store()).listDefective();
     const marks = new Map(defective.map(({ name, mark }) => [name, mark]));
     const unmarked = own.filter(({ name }) => !marks.has(name));
+    const kept = lastTakenBy(own, await this.snapshots.marks.cleanTimes());
     const expired = [
       ...expiredDefectiveSnapshots(own, marks, policy, nowMs),
       ...(scope === 'all' ? expiredSnapshots(unmarked, policy, nowMs) : []),
-    ];
+    ].filter((snapshot) => !kept.includes(snapshot));
     if (expired.length === 0) return;
     await this.snapshots.remove(expired);
     const names = expired.map(({ name }) => name).join(', ');

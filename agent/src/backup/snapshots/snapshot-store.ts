@@ -229,6 +229,11 @@ export class SnapshotStore {
     else if (known !== undefined || this.marks.checked.has(path)) return known;
     const verdict = await database.check(path);
     if (verdict.kind === 'sound') this.marks.checked.set(path, verdict.warnings);
+    if (verdict.kind === 'sound' && verdict.zeroed !== undefined) {
+      this.marks.zeroed.set(path, verdict.zeroed.records);
+      if (snapshot.origin === 'scheduled' && (await this.owns(snapshot)))
+        await this.marks.onZeroed(verdict.zeroed.records, snapshot.at);
+    }
     // Damage to this file alone must not discredit the copy in the bucket.
     if (verdict.kind === 'damaged' && (await this.isIntact(snapshot)))
       await this.markDefective(snapshot, verdict);

@@ -24,6 +24,7 @@ test.each([
   );
   const store = {
     listDefective: async () => snapshots.filter(({ name }) => name.startsWith('damaged')),
+    marks: { cleanTimes: async () => [] },
     pathOf: ({ name }: StoredSnapshot) => name,
   } as unknown as SnapshotStore;
   const items = await snapshotDiskItems(store, snapshots, 1, snapshots.length);

@@ -5,7 +5,7 @@ import { listRepairQuarantines, removeQuarantine } from '../../heal/execute/quar
 import type { AgentHost } from '../../host/agent-host.js';
 import { listDirectory, listHistories, listSegments, segmentPath } from '../history/archive/layout.js';
 import { listBaseSnapshots } from '../history/base-snapshots.js';
-import { snapshotAges } from '../snapshots/retention/snapshot-order.js';
+import { lastTakenBy, snapshotAges } from '../snapshots/retention/snapshot-order.js';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import { fileBytes } from './file-systems.js';
 import type { DiskItem, RetentionClass } from './plan/plan-disk.js';
@@ -32,6 +32,7 @@ export async function snapshotDiskItems(
   const defective = new Set((await store.listDefective()).map(({ name }) => name));
   const newest = scheduled.findLastIndex(({ verified }) => verified !== null);
   const ages = snapshotAges(scheduled, everyMs, nowMs);
+  const kept = lastTakenBy(scheduled, await store.marks.cleanTimes());
   const retentionOf = ({ name }: StoredSnapshot, at: number): RetentionClass => {
     if (!defective.has(name)) return at >= newest ? 'protected' : 'history';
     // Without a good snapshot, this may be the last copy of the data.
@@ -41,7 +42,8 @@ export async function snapshotDiskItems(
     kind: 'snapshot',
     path: store.pathOf(snapshot),
     bytes: snapshot.bytes,
-    ageMs: ages[at]!,
+    // The last snapshot without a zeroed block gives way after all other history.
+    ageMs: kept.includes(snapshot) ? 0 : ages[at]!,
     retention: retentionOf(snapshot, at),
     remove: () => store.remove(snapshot),
   }));

@@ -37,8 +37,8 @@ export type UploadJob = UploadSource &
     | { readonly kind: 'check'; readonly log?: true | undefined }
     | { readonly kind: 'upload'; readonly file: string; readonly snapshot: QueuedSnapshot }
     | { readonly kind: 'mark'; readonly takenAt: string; readonly revision: number; readonly reason: string }
-    /** `after` is the name of the snapshot that was just uploaded. */
-    | { readonly kind: 'prune'; readonly after: string }
+    /** `after` is the name of the snapshot that was just uploaded. For `cleanTimes`, see `SnapshotMarks`. */
+    | { readonly kind: 'prune'; readonly after: string; readonly cleanTimes?: readonly string[] }
   );
 
 const jobResultSchema = z.discriminatedUnion('kind', [

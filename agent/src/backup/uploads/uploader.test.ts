@@ -90,6 +90,7 @@ async function setUp() {
       },
     }),
     isDiscarded: () => world.isDiscarded,
+    cleanTimes: async () => [],
   });
   onTestFinished(async () => {
     await uploader.close();

@@ -47,6 +47,7 @@ interface Parts {
   }>;
   /** Whether the snapshot predates the last replacement of the cluster's data. */
   isDiscarded(takenAt: string): boolean;
+  cleanTimes(): Promise<readonly string[]>;
 }
 
 export class Uploader {
@@ -247,7 +248,8 @@ export class Uploader {
 
   /** A failure is not retried, because the next upload prunes again. */
   private async prune(sender: UploadSource, after: string, signal: AbortSignal): Promise<void> {
-    const result = await this.parts.runJob({ ...sender, kind: 'prune', after }, signal);
+    const cleanTimes = await this.parts.cleanTimes();
+    const result = await this.parts.runJob({ ...sender, kind: 'prune', after, cleanTimes }, signal);
     if (signal.aborted) return;
     if (result.kind === 'failed')
       return this.report('prune', 'old snapshots remain in the bucket', result.problem);

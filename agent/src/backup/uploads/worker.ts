@@ -74,7 +74,7 @@ async function execute(job: UploadJob): Promise<UploadJobResult> {
       await markSnapshotDefective(bucket, cluster, snapshotName(job), job.reason);
       return { kind: 'marked' };
     case 'prune':
-      return { kind: 'pruned', names: await pruneBucket(bucket, cluster, job.after, config.settings.keep) };
+      return { kind: 'pruned', names: await pruneBucket(bucket, job) };
     case 'upload': {
       const { name: _, ...snapshot } = job.snapshot;
       const { name: uploaded } = await uploadSnapshot(bucket, {
@@ -100,9 +100,7 @@ const concurrentRequests = 8;
 /** Deletes the snapshots that `uploaded` supersedes and returns their names. Also aborts stale multipart uploads. */
 async function pruneBucket(
   bucket: Bucket,
-  cluster: string,
-  uploaded: string,
-  keep: number,
+  { cluster, config, after: uploaded, cleanTimes }: Extract<UploadJob, { kind: 'prune' }>,
 ): Promise<string[]> {
   const listed = await listSnapshots(bucket, cluster);
   const snapshots: RemoteSnapshot[] = [];
@@ -119,7 +117,7 @@ async function pruneBucket(
       }));
     snapshots.push(...(await Promise.all(batch)));
   }
-  const names = remoteSnapshotsToPrune(snapshots, uploaded, keep);
+  const names = remoteSnapshotsToPrune(snapshots, uploaded, config.settings.keep, cleanTimes);
   const marked = new Set(listed.filter(({ defective }) => defective).map(({ name }) => name));
   for (const name of names) await deleteSnapshot(bucket, cluster, name, marked.has(name));
   const log = logToPrune(snapshots, uploaded, names);

@@ -337,7 +337,7 @@ describe('the healing plan for any generated cluster state', () => {
     // `stopFormer` never waits. The others are reported outside the planner, under the lock or by a rollback.
     const notPlanned = ['stopFormer', 'oldEntryGone', 'turn', 'rolledBack', 'dependentUnits'];
     notPlanned.push('diskStalled', 'hostCloned', 'snapshotDirUnavailable', 'snapshotsLeftBehind');
-    notPlanned.push('historyNotCompacted', 'databaseLocked');
+    notPlanned.push('historyNotCompacted', 'databaseLocked', 'zeroedValue');
     notPlanned.push('backupDamaged', 'backupReplaced', 'stateFileDamaged');
     // Only older agents report this cause.
     notPlanned.push('coolDown');

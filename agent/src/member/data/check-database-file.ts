@@ -2,7 +2,7 @@
 
 import type { BigIntStats } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
-import { checkDatabase, type DatabaseVerdict, type ReadAt } from '@etcd-agent/etcd';
+import { checkDatabase, type DatabaseVerdict, limitZeroed, type ReadAt } from '@etcd-agent/etcd';
 import {
   databaseCheckKillSeconds,
   databaseCheckSeconds,
@@ -10,6 +10,7 @@ import {
   readChunks,
   withFileReader,
 } from '@etcd-agent/platform';
+import { zeroedRecordSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { enableOptimizer, runInWorker, serveJob } from '../../host/worker-process.js';
 
@@ -20,7 +21,11 @@ const readsPerProbe = 64;
 const scatteredSectorsMax = 4_096;
 
 export const databaseVerdictSchema: z.ZodType<DatabaseVerdict> = z.union([
-  z.object({ kind: z.literal('sound'), warnings: z.array(z.string()) }),
+  z.object({
+    kind: z.literal('sound'),
+    warnings: z.array(z.string()),
+    zeroed: z.object({ count: z.int(), records: z.array(zeroedRecordSchema) }).exactOptional(),
+  }),
   z.object({ kind: z.enum(['damaged', 'unknown']), reason: z.string() }),
 ]);
 
@@ -56,9 +61,11 @@ async function scan(path: string): Promise<DatabaseVerdict> {
     const status = await stat(path, { bigint: true });
     if (!status.isFile()) return { kind: 'unknown', reason: `${path} is not a regular file` };
     if (await isLocked(status)) return { kind: 'unknown', reason: `another process has ${path} open` };
-    return await withFileReader(path, (readAt) =>
+    const verdict = await withFileReader(path, (readAt) =>
       checkDatabase(withReadAhead(path, readAt), { isLate: () => performance.now() > untilMs }),
     );
+    if (verdict.kind !== 'sound' || verdict.zeroed === undefined) return verdict;
+    return { ...verdict, zeroed: { ...verdict.zeroed, records: limitZeroed(verdict.zeroed.records) } };
   } catch (error) {
     return { kind: 'unknown', reason: (error as Error).message };
   }

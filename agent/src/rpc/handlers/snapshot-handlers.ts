@@ -36,10 +36,12 @@ export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
       ),
     };
   },
-  async 'snapshot.check'({ sha256, withWarnings }, { snapshots }) {
+  async 'snapshot.check'({ sha256, withWarnings }, { snapshots, zeroed }) {
     const { defect, warnings } = await snapshots.check(sha256);
-    return withWarnings ? { defect, warnings } : { defect };
+    if (!withWarnings) return { defect };
+    return { defect, warnings: [...warnings, ...(await zeroed.warningsOf(sha256))] };
   },
+  'snapshot.zeroed': async ({ found }, { zeroed }) => ({ unsettled: await zeroed.examine(found) }),
   'disk.budget': (_params, context) => unlessStalled(context, context.budget.view()),
   'disk.capacity': ({ dataDir, snapshotDir }, { host, snapshots, snapshotDirectory }) =>
     snapshotDirectory.including(snapshotDir, async () =>

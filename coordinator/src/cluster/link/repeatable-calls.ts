@@ -141,6 +141,7 @@ const rules: { readonly [M in keyof AgentMethods]: Rule<M> } = {
   'snapshot.beginBinary': 'idempotent',
   'snapshot.binaryPiece': 'idempotent',
   'snapshot.check': 'idempotent',
+  'snapshot.zeroed': 'idempotent',
   'snapshot.defects': 'readOnly',
   'snapshot.describe': 'idempotent',
   'snapshot.edit': 'idempotent',

@@ -183,6 +183,7 @@ const healingTitles: Record<WaitRule, string> = {
   disarmNoSpace: 'The NOSPACE alarm is active',
   quotaFull: 'The data fills the quota',
   backupDamaged: 'Damaged backup',
+  zeroedValue: 'A value has a block of zeros',
   backupReplaced: 'Replaced backup',
   writesLost: 'Lost writes',
   rolledBack: 'Rollback',

@@ -109,6 +109,14 @@ test.each([
   });
 });
 
+test.each([
+  [4_096, true],
+  [4_095, false],
+])('%i zeros that a defragmentation has shifted are reported: %s', async (length, isReported) => {
+  const from = 5 * pageBytes - 100;
+  expect('zeroed' in (await check(largeLeaf().fill(0, from, from + length)))).toBe(isReported);
+});
+
 test('the zero that ends a Kubernetes object is not reported if it begins a block', async () => {
   for (const bytes of range(3_900, 4_100)) {
     const object = encodeMessage('key', 4n, 4n, 1n, `${'v'.repeat(bytes)}\x1a\0\x22\0`);

@@ -36,10 +36,23 @@ export function hasZeroedBlock({ value, valueOffset }: BoltEntry, { bytes, offse
   const start = valueOffset - offset;
   const end = start + value.length;
   for (let from = Math.ceil(start / blockBytes) * blockBytes; from < end; from += blockBytes) {
-    if (bytes[from] !== 0 || !zeroBlock.equals(bytes.subarray(from, from + blockBytes))) continue;
+    if (bytes[from] !== 0) continue;
+    if (isInLongRun(value, from - start)) return true;
+    if (!zeroBlock.equals(bytes.subarray(from, from + blockBytes))) continue;
     return from < end - 1 || !kubernetesEnding.equals(value.subarray(-kubernetesEnding.length));
   }
   return false;
+}
+
+/** A defragmentation moves the zeros off the block boundary, but they still cross one. */
+function isInLongRun(value: Uint8Array, at: number): boolean {
+  let first = at;
+  while (first > 0 && value[first - 1] === 0) first -= 1;
+  return zeroBlock.equals(value.subarray(first, first + blockBytes));
+}
+
+export function zeroedValueDigest(value: Uint8Array): string {
+  return createHash('sha256').update(value).digest('hex');
 }
 
 export class ZeroedBlockCheck {
@@ -55,7 +68,7 @@ export class ZeroedBlockCheck {
     this.records.push({
       revision: revisionOf(entry.key),
       key: decodeLatin1(fields.bytes(1)),
-      digest: createHash('sha256').update(fields.bytes(5)).digest('hex'),
+      digest: zeroedValueDigest(fields.bytes(5)),
       storedKey: Buffer.from(entry.key).toString('hex'),
     });
   }

@@ -88,6 +88,8 @@ export const raisedConditions = {
   snapshotsLeftBehind: automatic,
   // Only a note, because the quota has its own alerts.
   historyNotCompacted: automatic,
+  // Only a note, because clients may store zeros.
+  zeroedValue: automatic,
   backupDamaged,
   // Lasts for an hour, so that the alert fires. It degrades the cluster only if the damage keeps recurring.
   backupReplaced: { ...backupDamaged, statusDelayMs: 3 * 3_600_000 },

@@ -17,6 +17,7 @@ import {
   snapshotScheduleSchema,
   storedSnapshotSchema,
   storedSnapshotsMax,
+  zeroedRecordSchema,
 } from '../schemas/spec/snapshots.js';
 
 const announcedSnapshot = z.strictObject({
@@ -51,6 +52,15 @@ export const snapshotMethods = defineMethods({
       /** Uncertain signs of damage. Sent only on request, because older coordinators reject the field. */
       warnings: z.array(z.string()).optional(),
     }),
+  },
+  /**
+   * Returns the local member's values that have a zeroed block, unless the log or another member confirms them. `found`
+   * adds those of a snapshot that the coordinator has just taken from it.
+   */
+  'snapshot.zeroed': {
+    roles: ['coordinator'],
+    params: z.strictObject({ found: z.array(zeroedRecordSchema) }),
+    result: z.strictObject({ unsettled: z.array(zeroedRecordSchema) }),
   },
   /**
    * Starts or resumes a snapshot upload (see `install.begin`). If the host already has the snapshot, `received` equals

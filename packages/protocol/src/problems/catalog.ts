@@ -85,6 +85,7 @@ const idByRule: Readonly<Record<WaitRule, CatalogId>> = {
   snapshotDirUnavailable: 'snapshotDirUnavailable',
   snapshotsLeftBehind: 'snapshotsLeftBehind',
   historyNotCompacted: 'historyNotCompacted',
+  zeroedValue: 'zeroedValue',
   backupDamaged: 'backupDamaged',
   backupReplaced: 'backupReplaced',
 };

@@ -108,6 +108,20 @@ export const nodeReports = {
     consequence: 'The disk or memory may be failing',
     actions: ({ nodes }) => [taskAction(nodes, 'look for hardware errors', kernelLog)],
   },
+  zeroedValue: {
+    cause: 'a value in the database has a block of zeros',
+    consequence: 'Unless a client wrote them, the value is damaged, also in new snapshots',
+    actions: ({ nodes, evidence }) => [
+      taskAction([], `check the value of ${evidence.key ?? 'the key'}, and write it again`),
+      conditional(
+        'if it is wrong',
+        taskAction(
+          [],
+          `restore the key from ${evidence.snapshot === undefined ? 'an earlier snapshot' : `${nodes[0]}:${evidence.snapshot}`}; see docs/guides/backup.md#zeroed-blocks`,
+        ),
+      ),
+    ],
+  },
   snapshotsLeftBehind: {
     cause: 'snapshots.dir has changed',
     consequence: 'The snapshots in the previous directory are neither listed nor pruned',

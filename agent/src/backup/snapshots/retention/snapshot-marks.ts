@@ -2,6 +2,7 @@
  * Records which snapshots are wrong or damaged. A mark is a file of its own, because earlier releases ignore a snapshot
  * whose metadata has an unknown field.
  */
+import type { ZeroedRecord } from '@etcd-agent/etcd';
 import { type Clock, FileError, type Files, ignoreErrors } from '@etcd-agent/platform';
 import { type SnapshotDefect, snapshotDefectSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
@@ -19,6 +20,12 @@ export type FoundDefect = Omit<SnapshotDefect, 'at'> & { readonly at?: string };
 export class SnapshotMarks {
   /** The snapshots in which this process has found no structural damage, with the warnings of that check. */
   readonly checked = new Map<string, readonly string[]>();
+  /** The values with a zeroed block that the same check has found. */
+  readonly zeroed = new Map<string, readonly ZeroedRecord[]>();
+  /** Called if a snapshot of the local member has such values. */
+  onZeroed: (records: readonly ZeroedRecord[], takenAt: string) => Promise<void> = async () => {};
+  /** Retention keeps the last snapshot up to each of these times, because later ones have an unsettled value. */
+  cleanTimes: () => Promise<readonly string[]> = async () => [];
   /** Called after a snapshot is marked. */
   onMarked: () => Promise<void> = async () => {};
   /** A full or read-only disk must not make the agent forget a mark. */
@@ -61,6 +68,7 @@ export class SnapshotMarks {
   async remove(path: string): Promise<void> {
     this.unsaved.delete(path);
     this.checked.delete(path);
+    this.zeroed.delete(path);
     const file = this.file(path);
     if (await this.files.exists(file.path)) await file.save(undefined);
   }

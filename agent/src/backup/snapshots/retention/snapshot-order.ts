@@ -56,6 +56,12 @@ export function expiredSnapshots(
   return snapshotsToPrune(redated, policy, nowMs).map(({ snapshot }) => snapshot);
 }
 
+/** Returns the last verified scheduled snapshot up to each of the times. */
+export function lastTakenBy(ordered: readonly StoredSnapshot[], times: readonly string[]): StoredSnapshot[] {
+  const backups = ordered.filter(({ origin, verified }) => origin === 'scheduled' && verified !== null);
+  return times.flatMap((time) => backups.findLast(({ at }) => at <= time) ?? []);
+}
+
 /**
  * Selects the wrong and damaged snapshots to delete. Each stays for as long as a good one would, without counting toward
  * `keep`. If a member keeps delivering bad data, only the first and the last of those snapshots stay.

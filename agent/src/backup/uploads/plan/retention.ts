@@ -1,4 +1,5 @@
-/** Selects the snapshots to delete from the bucket. No host's clock takes part in the decision. */
+/** Selects the snapshots to delete from the bucket. No host's clock can cause a deletion. */
+import { parseSnapshotName } from '@etcd-agent/offsite/formats';
 
 export interface RemoteSnapshot {
   readonly name: string;
@@ -23,7 +24,7 @@ export const abandonedUploadMs = 3 * 24 * 3_600_000;
  * Returns the names to delete, oldest first. A snapshot is deleted only if all of these are true:
  * - the bucket lists `uploaded` as complete, and the snapshot has the same history
  * - `keep` good snapshots of that history have a later revision, or the same revision and a later upload
- * - it is not `uploaded` itself
+ * - it is not `uploaded` itself, nor the last good one that was taken up to one of `cleanTimes`
  *
  * All agents use the same order, so concurrent runs cannot delete each other's newest snapshots.
  */
@@ -31,18 +32,23 @@ export function remoteSnapshotsToPrune(
   snapshots: readonly RemoteSnapshot[],
   uploaded: string,
   keep: number,
+  cleanTimes: readonly string[] = [],
 ): string[] {
   const history = snapshots.find(({ name }) => name === uploaded)?.history;
   if (history === undefined) return [];
   const ordered = snapshots
     .filter((snapshot) => snapshot.history === history)
     .sort((a, b) => a.revision - b.revision || a.modifiedMs - b.modifiedMs || (a.name < b.name ? -1 : 1));
-  const oldestKept = ordered.filter(({ defective }) => !defective).at(-keep);
+  const good = ordered.filter(({ defective }) => !defective);
+  const clean = cleanTimes.map(
+    (time) => good.findLast(({ name }) => (parseSnapshotName(name)?.takenAt ?? '') <= time)?.name,
+  );
+  const oldestKept = good.at(-keep);
   if (oldestKept === undefined) return [];
   return ordered
     .slice(0, ordered.indexOf(oldestKept))
     .map(({ name }) => name)
-    .filter((name) => name !== uploaded);
+    .filter((name) => name !== uploaded && !clean.includes(name));
 }
 
 /** Returns the part of the log that precedes every remaining snapshot in the history of `uploaded`. */

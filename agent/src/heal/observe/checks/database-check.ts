@@ -13,6 +13,7 @@ import { Mutex } from '../../../host/mutex.js';
 import { readOptionalText } from '../../../host/read-optional-text.js';
 import { databaseVerdictSchema } from '../../../member/data/check-database-file.js';
 import { databasePath } from '../../../member/data/read-database.js';
+import { ZeroedValues } from '../../../member/data/zeroed-values.js';
 import { isStopped } from '../../plan/conditions.js';
 import type { DatabaseFacts, ServiceFacts } from '../../plan/observed-state.js';
 
@@ -38,6 +39,7 @@ interface Listener {
 }
 
 export class DatabaseCheck {
+  readonly zeroed: ZeroedValues;
   private scan: Scan | undefined;
   private pid: number | undefined;
   private runsOverridden = false;
@@ -47,7 +49,9 @@ export class DatabaseCheck {
   constructor(
     private readonly host: AgentHost,
     private readonly listener: Listener,
-  ) {}
+  ) {
+    this.zeroed = new ZeroedValues(host);
+  }
 
   /** Starts a check unless the file has had one, and waits up to `waitMs` for it. etcd must be stopped. */
   async run(dataDir: string, waitMs: number, signal?: AbortSignal): Promise<DatabaseFacts> {
@@ -65,9 +69,11 @@ export class DatabaseCheck {
     if (known !== undefined) return known;
     if (member === undefined) return { kind: 'accepted', doubt: 'the member does not respond to the agent' };
     const { host, pid } = this;
-    const check = this.snapshots.run(() =>
-      host.database.checkRunning(host, member.connection, member.fileBytes),
-    );
+    const check = this.snapshots.run(async () => {
+      const result = await host.database.checkRunning(host, member.connection, member.fileBytes);
+      if (dataDir !== undefined) await this.recordZeroed(result);
+      return result;
+    });
     const verdict = (await this.waitUpTo(runningCheckMsMax, check)) ?? unfinished;
     if (verdict.kind === 'damaged' && dataDir !== undefined && pid === this.pid) {
       this.runningVerdict = verdict;
@@ -117,6 +123,7 @@ export class DatabaseCheck {
         // An override must not cover later damage.
         if (verdict.kind === 'sound' && (await this.isOverridden(dataDir)))
           await files.remove(damageOverrideFile(dataDir)).catch(() => {});
+        await this.recordZeroed(verdict);
         scan.verdict = verdict;
         this.listener.onVerdict();
       }),
@@ -157,9 +164,17 @@ export class DatabaseCheck {
     const own = this.scan?.verdict;
     this.forget();
     const verdict = (await this.takeServiceVerdict().catch(ignoreErrors(FileError))) ?? own;
+    if (verdict !== own) await this.recordZeroed(verdict);
     if (verdict === undefined || (verdict.kind === 'sound' && verdict.warnings.length === 0)) return;
-    this.host.log.warn({ verdict }, 'etcd started on a database that is not known to be sound');
+    this.host.log.warn(
+      { verdict: { ...verdict, zeroed: undefined } },
+      'etcd started on a database that is not known to be sound',
+    );
     this.listener.onDoubt();
+  }
+
+  private async recordZeroed(verdict: DatabaseVerdict | undefined): Promise<void> {
+    if (verdict?.kind === 'sound') await this.zeroed.add(verdict.zeroed?.records ?? []);
   }
 
   /** The service manager runs the check itself before it restarts etcd. */

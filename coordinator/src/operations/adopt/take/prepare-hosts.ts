@@ -117,5 +117,5 @@ export async function saveVerifiedSnapshot(
     behind: 0,
     version: endpoint.version!,
   } as const;
-  return verifyTakenSnapshot(cluster, { ...saved, verified: null, warnings: [], source }, progress);
+  return verifyTakenSnapshot(cluster, { ...saved, verified: null, source }, progress);
 }

@@ -134,3 +134,11 @@ it.each([
   await expect(take({ installs: ['n2'] })).rejects.toThrow(message);
   expect(takenNodes()).toEqual([]);
 });
+
+it("shows the warnings about the snapshot's database", async () => {
+  const { take, steps, context } = await setUp();
+  const show = vi.spyOn(context.terminal, 'show');
+  steps['test restore'].mockResolvedValue({ file: 'saved.db', warnings: ['zeros'] } as never);
+  await take();
+  expect(show).toHaveBeenCalledWith('warning: saved.db: zeros');
+});

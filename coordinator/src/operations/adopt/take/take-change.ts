@@ -7,6 +7,7 @@ import { newClusterRecord } from '../../../cluster/record/cluster-record.js';
 import { nodeAddressOf } from '../../../cluster/record/open-cluster.js';
 import { recordInstalledCertificates } from '../../../cluster/revocation/node-ledger.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
+import { formatFindings } from '../../backup/snapshots/snapshot-defects.js';
 import { createDependentUnitGate } from '../../rolling/await-dependents.js';
 import { downtimeWarning } from '../../rolling/plan/check-restarts.js';
 import { runRollingChange } from '../../rolling/rolling-change.js';
@@ -126,7 +127,9 @@ async function execute(
         ensureEtcdLogin(cluster.state, cluster.topology, links, connection),
       );
       snapshot = await operation.step('save a snapshot', async () => {
-        return (await saveVerifiedSnapshot(cluster, connection, members, directory, progress)).file;
+        const saved = await saveVerifiedSnapshot(cluster, connection, members, directory, progress);
+        for (const line of formatFindings(saved.file, saved)) terminal.show(line);
+        return saved.file;
       });
     }
     const certificates = await operation.step('prepare the certificates', () =>

@@ -13,7 +13,7 @@ import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
-import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
+import { type FailedAgent, runOnAgent } from '../../../cluster/agents/query-agents.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import { fetchSnapshot, isFetchInterrupted } from '../../../cluster/link/fetch-file.js';
 import { requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
@@ -31,6 +31,7 @@ import {
   requireScheduledSnapshots,
   withAgentSnapshots,
 } from './sources/agent-snapshots.js';
+import { lastFilesWithout, unsettledValues } from './zeroed-values.js';
 
 /** A running download writes at least once a minute. The margin covers the clock skew of a file server. */
 const abandonedAfterMs = 30 * 60_000;
@@ -92,12 +93,17 @@ export async function fetchNewestSnapshot(
         continue;
       }
       const present = (await linuxFiles.list(directory)).filter((each) => !defective.includes(each));
-      const old = fetchedFilesToPrune(present, bootstrapId, name, keep);
+      const pathsBeyond = (count: number) =>
+        fetchedFilesToPrune(present, bootstrapId, name, count).map((each) => join(directory, each));
+      const unsettled = await runOnAgent(snapshot.link, () => unsettledValues(snapshot.link));
+      const kept = await lastFilesWithout(unsettled, [...pathsBeyond(1), file]);
+      const pruned = pathsBeyond(keep).filter((path) => !kept.includes(path));
+      for (const path of pruned) await linuxFiles.remove(path);
       return {
         ...{ file, snapshot, predatesRestore, copied, damaged, skipped, silent: found.unreachable },
         every: settings?.every ?? null,
         overdue: snapshot.ageMs > snapshotGraceMs(settings),
-        pruned: await removeFiles(directory, old),
+        pruned,
       };
     }
     throw new Failure({
@@ -172,12 +178,6 @@ async function tryDownload(
     what: `${file} changed after it was written`,
     next: rerunAdvice,
   });
-}
-
-async function removeFiles(directory: string, names: readonly string[]): Promise<string[]> {
-  const paths = names.map((name) => join(directory, name));
-  for (const path of paths) await linuxFiles.remove(path);
-  return paths;
 }
 
 function noFetchDirectoryAdvice(): Remedy {

@@ -23,6 +23,7 @@ import {
 } from '../../../store/state/saved-snapshots.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import type { Change } from '../../runner/change.js';
+import { lastFilesWithout, unsettledValues } from './zeroed-values.js';
 
 export interface SnapshotPruneRequest {
   readonly keep: number;
@@ -41,6 +42,8 @@ interface Observed
   readonly saved: readonly SavedSnapshotEntry[];
   /** The hashes of the snapshots that `recover --resume` has yet to download. */
   readonly pending: readonly string[];
+  /** The last saved files without a value that has a zeroed block. */
+  readonly kept: readonly string[];
   readonly nowMs: number;
 }
 
@@ -63,14 +66,23 @@ export function pruneSnapshotsChange(
       const pending = survivors.flatMap((each) => ('snapshot' in each ? [each.snapshot.sha256] : []));
       const responses = await queryAgents(await scope.agents(cluster, nodeAddresses), async (link) => ({
         link,
+        unsettled: await unsettledValues(link),
         ...(await link.call('snapshot.list', {})),
       }));
       const notes = await savedSnapshots(state);
       const exists = await Promise.all(notes.map(snapshotFileExists));
-      return { ...responses, state, pending, saved: notes.filter((_, at) => exists[at]), nowMs: Date.now() };
+      const saved = notes.filter((_, at) => exists[at]);
+      const nowMs = Date.now();
+      const kept = await lastFilesWithout(
+        responses.responded.flatMap(({ value }) => value.unsettled),
+        saved.filter(({ at }) => nowMs - Date.parse(at) <= request.maxAgeMs).map(({ file }) => file),
+      );
+      return { ...responses, state, pending, saved, kept, nowMs };
     },
-    plan: ({ saved, responded, pending, nowMs }) => [
-      ...snapshotsToPrune(saved, request, nowMs).map((note) => ({ where: 'here' as const, ...note })),
+    plan: ({ saved, kept, responded, pending, nowMs }) => [
+      ...snapshotsToPrune(saved, request, nowMs)
+        .filter(({ file }) => !kept.includes(file))
+        .map((note) => ({ where: 'here' as const, ...note })),
       ...responded.flatMap(({ nodeAddress, value }) =>
         // Apply the retention rules to all of the agent's snapshots, including scheduled ones, but delete only those
         // that the coordinator uploaded.

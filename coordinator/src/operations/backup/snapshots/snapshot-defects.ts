@@ -1,5 +1,5 @@
 /** Finds out whether a snapshot is wrong or damaged. An unknown verdict or an older agent blocks nothing. */
-import { checkDatabase } from '@etcd-agent/etcd';
+import { checkDatabase, type ZeroedRecord, zeroedWarnings } from '@etcd-agent/etcd';
 import {
   type AgentMethods,
   describeDefect,
@@ -37,11 +37,18 @@ export interface DatabaseFindings {
   readonly warnings: readonly string[];
 }
 
-export async function checkDatabaseInFile(path: string): Promise<DatabaseFindings> {
+/** @param settle selects the values with a zeroed block that deserve a warning */
+export async function checkDatabaseInFile(
+  path: string,
+  settle = async (found: readonly ZeroedRecord[]) => found,
+): Promise<DatabaseFindings> {
   const verdict = await readSnapshot(path, checkDatabase);
+  if (verdict.kind !== 'sound')
+    return { defect: verdict.kind === 'damaged' ? verdict : undefined, warnings: [] };
+  const zeroed = verdict.zeroed === undefined ? [] : await settle(verdict.zeroed.records);
   return {
-    defect: verdict.kind === 'damaged' ? verdict : undefined,
-    warnings: verdict.kind === 'sound' ? verdict.warnings.map(describeWarning) : [],
+    defect: undefined,
+    warnings: [...verdict.warnings, ...zeroedWarnings(zeroed)].map(describeWarning),
   };
 }
 

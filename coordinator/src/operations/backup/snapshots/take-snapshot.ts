@@ -7,6 +7,7 @@ import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import { type Progress, throttleByPercent } from '../../../base/progress.js';
 import { system } from '../../../base/system.js';
+import { withAgent } from '../../../cluster/agents/query-agents.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { type SavedSnapshotEntry, tryUpdateSnapshotIndex } from '../../../store/state/saved-snapshots.js';
@@ -17,6 +18,7 @@ import { checkDatabaseInFile, type Defect } from './snapshot-defects.js';
 import { optimizeScansOf } from './snapshot-file.js';
 import { statIfExists } from './stat-if-exists.js';
 import { testRestoreFromFile } from './test-restore-on-agent.js';
+import { unsettledValues } from './zeroed-values.js';
 
 /** Interval between progress reports, in percentage points. */
 const percentStep = 10;
@@ -64,14 +66,18 @@ export async function takeSnapshot(
   );
   const noted = { ...saved, verified: null };
   optimizeScansOf(saved.bytes);
-  const { defect, warnings } = await checkDatabaseInFile(saved.file);
+  const { defect, warnings } = await checkDatabaseInFile(saved.file, (found) => {
+    const address = cluster.nodeAddresses.find(({ name }) => name === source.name)!;
+    // A snapshot does not depend on the agent.
+    return withAgent(cluster, address, (link) => unsettledValues(link, found)).catch(() => found);
+  });
   return { ...noted, source, warnings, ...(defect && { defect }), ...(await note(cluster, noted)) };
 }
 
 /** Runs a test restore of a newly saved snapshot. On error, throws Failure but keeps the file. */
 export async function verifyTakenSnapshot(
   cluster: Cluster,
-  taken: TakenSnapshot,
+  taken: Omit<TakenSnapshot, 'warnings'> & Partial<Pick<TakenSnapshot, 'warnings'>>,
   progress: Progress,
 ): Promise<TakenSnapshot> {
   if (taken.defect !== undefined)
@@ -81,9 +87,9 @@ export async function verifyTakenSnapshot(
       where: [`its snapshot was kept as ${taken.file}`],
       next: `${coordinator()} member replace ${taken.node}   # in a cluster of one member, restore an earlier snapshot instead`,
     });
-  const { on, content } = await testRestoreFromFile(cluster, taken.file, { preferred: taken.node }, progress);
-  const verified = { at: system.clock.now().toISOString(), on, content };
-  const { source, warnings, unlisted: _, ...snapshot } = taken;
+  const tested = await testRestoreFromFile(cluster, taken.file, { preferred: taken.node }, progress);
+  const verified = { at: system.clock.now().toISOString(), on: tested.on, content: tested.content };
+  const { source, warnings = tested.warnings, unlisted: _, ...snapshot } = taken;
   return { ...snapshot, source, warnings, verified, ...(await note(cluster, { ...snapshot, verified })) };
 }
 

@@ -74,7 +74,7 @@ it('deletes nothing after an interruption during the test restore', async () => 
   const { run, change, keys, steps, context } = await setUp();
   steps.verification.mockImplementation(async (_, saved) => {
     context.cancellation.request();
-    return saved;
+    return { ...saved, warnings: [] };
   });
   await expect(run(change)).rejects.toThrow('nothing was deleted');
   expect(keys.values).toEqual(all);

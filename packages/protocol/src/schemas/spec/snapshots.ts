@@ -6,6 +6,7 @@ import * as z from 'zod';
 import { instantSchema, pathSchema, sha256Schema, uint64Schema } from '../scalars.js';
 
 const day = 24 * 60 * 60 * 1000;
+export const defaultSnapshotMaxAgeMs = 30 * day;
 
 export const snapshotPolicySchema = z.strictObject({
   /** Time between snapshots for the cluster as a whole. Only one agent takes a snapshot in each interval. */
@@ -20,7 +21,7 @@ export const snapshotPolicySchema = z.strictObject({
     .int()
     .min(60_000)
     .max(3650 * day)
-    .default(30 * day),
+    .default(defaultSnapshotMaxAgeMs),
   /** The directory to store snapshots in. Defaults to `snapshots` in the agent's state directory. */
   dir: pathSchema.optional(),
   /** Minimum disk space to leave free, in addition to the space needed for the snapshot and its test restore. */
@@ -145,6 +146,14 @@ export type SnapshotDefect = z.infer<typeof snapshotDefectSchema>;
 export function describeDefect({ kind, reason }: Pick<SnapshotDefect, 'kind' | 'reason'>): string {
   return `${kind === 'wrong' ? 'has wrong data' : 'is damaged'}: ${reason}`;
 }
+
+/** A stored value that has a block of zeros. `key` is in Latin-1, and `storedKey` is the bbolt key in hex. */
+export const zeroedRecordSchema = z.object({
+  revision: z.number(),
+  key: z.string(),
+  digest: sha256Schema,
+  storedKey: z.string(),
+});
 
 /** Maximum number of snapshots stored on an agent, regardless of the retention policy. */
 export const storedSnapshotsMax = 200;
