@@ -31,6 +31,7 @@ const keyRows = {
   earlier: 'keys as of an earlier end',
   wrong: 'keys wrong',
   revived: '  deleted, but revived',
+  outdated: '  outdated',
 } as const;
 
 if (options.keys === undefined) await compareRemedies();
@@ -110,9 +111,18 @@ function printTable(title: string, trials: readonly SalvageTrial[]): void {
   for (const name of Object.keys(keyRows) as (keyof typeof keyRows)[])
     printRow(
       keyRows[name],
-      sums((result) => result[name]).map((sum) => `${sum} (${((100 * sum) / total).toFixed(2)}%)`),
+      sums((result) => result[name]).map((sum) => withShare(sum, total)),
     );
+  const surviving = sums((result) => result.surviving)[0]!;
+  printRow(
+    'surviving keys returned',
+    sums(({ survivingReturned }) => survivingReturned).map((sum) => withShare(sum, surviving)),
+  );
   printRow('', []);
+}
+
+function withShare(count: number, total: number): string {
+  return `${count} (${((100 * count) / total).toFixed(2)}%)`;
 }
 
 async function compareSpeed(keys: number): Promise<void> {

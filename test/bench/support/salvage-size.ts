@@ -43,7 +43,7 @@ export async function measureSalvage(
       const floor = await restoreSnapshot(binaries, [snapshot], join(dir, 'restored'), operationMsMax);
       if (floor.code !== 0) throw new Error(`etcdutl ${describeOutcome(floor)}`);
       const args = [
-        ...salvageArguments(output, source.dataDir, binaries),
+        ...salvageArguments(output, [source.dataDir], binaries),
         ...(hasBase ? ['--base', snapshot] : []),
       ];
       const memory = new PeakMemory();

@@ -37,6 +37,10 @@ export function pagesInUse(file: Buffer): RawPage[] {
 export const keyPages = (file: Buffer): RawPage[] =>
   pagesInUse(file).filter(({ bucket }) => bucket === 'key');
 
+/** The root is first. */
+export const branchPages = (file: Buffer): RawPage[] =>
+  keyPages(file).filter(({ bytes }) => bytes.readUInt16LE(8) === 1);
+
 /** The target keeps its page ID, as a stale page would. */
 function copyPage(source: RawPage, target: RawPage): void {
   source.bytes.copy(target.bytes, 8, 8);

@@ -29,7 +29,8 @@ class KubernetesClient implements Client {
     const key = btoa(`/registry/${isEvent ? 'events' : 'pods'}/default/${number}`);
     const known = this.revisions.get(key) ?? '0';
     const isDeletion = known !== '0' && chance.happens(0.15);
-    const put = { key, value: objectValue(chance), lease: isEvent ? this.leases.at(-1) : 0 };
+    const value = chance.happens(0.04) ? largeValue(chance) : objectValue(chance);
+    const put = { key, value, lease: isEvent ? this.leases.at(-1) : 0 };
     const response = (await etcd.call('kv/txn', {
       compare: [{ key, target: 'MOD', mod_revision: known }],
       success: [isDeletion ? { request_delete_range: { key } } : { request_put: put }],
@@ -106,6 +107,11 @@ class PatroniClient implements Client {
       success: [{ request_delete_range: { key } }],
     });
   }
+}
+
+/** Has the size of a custom resource definition or a Helm release. */
+function largeValue(chance: SimChance): string {
+  return Buffer.alloc(chance.int(20_000, 60_000), String(chance.fraction())).toString('base64');
 }
 
 export const clients = { kubernetes: KubernetesClient, patroni: PatroniClient };

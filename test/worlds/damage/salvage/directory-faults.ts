@@ -1,5 +1,6 @@
 /** Damages a copy of a crashed member's data directory. */
 
+import { execFileSync } from 'node:child_process';
 import {
   closeSync,
   openSync,
@@ -12,19 +13,38 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import type { EtcdBinaries } from '../../../support/etcd-binaries.js';
 import type { SimChance } from '../../simulated/chance.js';
-import type { GatewayEtcd } from '../gateway-etcd.js';
 import { loseWrites } from '../lost-writes.js';
-import { keyPages, pagesInUse } from '../page-faults.js';
+import { branchPages, keyPages, pagesInUse } from '../page-faults.js';
 import { type Crash, walFiles } from './aged-member.js';
 
-type Fault = (copy: Pick<GatewayEtcd, 'dataDir' | 'database'>, chance: SimChance, crash: Crash) => void;
+interface Copy {
+  readonly dataDir: string;
+  readonly database: string;
+  readonly binaries: EtcdBinaries;
+  /** The copy's number, if the fault affects several members. */
+  readonly member: number;
+}
+
+type Fault = (copy: Copy, chance: SimChance, crash: Crash) => void;
 
 export const directoryFaults = {
   lostWrites: ({ database }, chance, { versions }) =>
     writeFileSync(database, loseWrites(versions.slice(-chance.pick([2, 4, 9])), chance)),
   zeroedPage: ({ database }, chance) =>
     editFile(database, (file) => chance.pick(pagesInUse(file)).bytes.fill(0, 0, 4096)),
+  zeroedBlock: ({ database }, chance) => editFile(database, (file) => chance.pick(blocksInUse(file)).fill(0)),
+  /** Members have the same records in different pages, and one is a few transactions behind. */
+  damagedMembers: (copy, chance, { versions }) => {
+    if (copy.member === 1) defragment(copy);
+    if (copy.member === 2) writeFileSync(copy.database, chance.pick(versions.slice(-3)));
+    editFile(copy.database, (file) => {
+      const branches = branchPages(file).map(({ bytes }) => bytes);
+      const damaged = [...chance.shuffled(branches).slice(0, 1), chance.pick(blocksInUse(file))];
+      for (const bytes of damaged) bytes.fill(0);
+    });
+  },
   zeroedMetaPages: ({ database }) => editFile(database, (file) => file.fill(0, 0, 2 * file.readUInt32LE(24))),
   /** The value is one that etcd serves. */
   flippedValue: ({ database }, chance, { served }) =>
@@ -38,9 +58,10 @@ export const directoryFaults = {
         return;
       }
     }),
-  truncatedFile: ({ database }, chance) => {
-    const end = Math.max(...pagesInUse(readFileSync(database)).map(({ offset }) => offset));
-    truncateSync(database, Math.floor(end * chance.between(0.5, 1)));
+  truncatedFile: ({ database }, chance) => truncateDatabase(database, chance.between(0.5, 1)),
+  truncatedAfterDefrag: (copy, chance) => {
+    defragment(copy);
+    truncateDatabase(copy.database, chance.between(0.9, 1));
   },
   missingSnapFiles: ({ database }) => {
     for (const name of readdirSync(dirname(database)))
@@ -66,7 +87,23 @@ export function damagesWal(fault: FaultName): boolean {
   return fault === 'damagedWalRecord' || fault === 'zeroedWalTail';
 }
 
-function editFile(path: string, edit: (file: Buffer) => void): void {
+export function defragment({ dataDir, binaries }: Pick<Copy, 'dataDir' | 'binaries'>): void {
+  execFileSync(binaries.etcdutl ?? binaries.etcdctl, ['defrag', `--data-dir=${dataDir}`], { stdio: 'pipe' });
+}
+
+/** The share does not count the preallocated end of the file. */
+export function truncateDatabase(database: string, keptShare: number): void {
+  const end = Math.max(...pagesInUse(readFileSync(database)).map(({ offset }) => offset));
+  truncateSync(database, Math.floor(end * keptShare));
+}
+
+function blocksInUse(file: Buffer): Buffer[] {
+  return pagesInUse(file).flatMap(({ bytes }) =>
+    Array.from({ length: bytes.length / 4096 }, (_, at) => bytes.subarray(at * 4096, (at + 1) * 4096)),
+  );
+}
+
+export function editFile(path: string, edit: (file: Buffer) => void): void {
   const file = readFileSync(path);
   edit(file);
   writeFileSync(path, file);

@@ -4,7 +4,7 @@
  */
 
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { EtcdBinaries } from '../../../support/etcd-binaries.js';
@@ -15,12 +15,19 @@ import { AgedMember, type Crash } from './aged-member.js';
 import { clients } from './clients.js';
 import { damagesWal, directoryFaults, type FaultName } from './directory-faults.js';
 import { restoreSnapshot, type ServedState, servedState } from './served-state.js';
+import { survivingKeys } from './surviving-keys.js';
 import { type Evaluation, evaluate, type Grade } from './verdict.js';
 
 interface Damage {
   readonly fault: FaultName;
   /** Whether etcd is started on the damaged directory, as a service manager would do. */
   readonly isStarted: boolean;
+}
+
+interface DamagedCopies {
+  readonly dataDirs: readonly string[];
+  readonly served: ServedState;
+  readonly surviving: ReadonlySet<string>;
 }
 
 export interface TrialSeries {
@@ -65,15 +72,26 @@ export async function* runSalvageTrials(series: TrialSeries): AsyncGenerator<Sal
   );
   const { history } = member;
 
-  async function damageCopy({ fault, isStarted }: Damage, crash: Crash, at: number): Promise<void> {
-    rmSync(copy.dataDir, { recursive: true, force: true });
-    execFileSync('cp', ['-a', '--sparse=always', source.dataDir, copy.dataDir]);
-    directoryFaults[fault](copy, chance.stream(`damage/${at}`), crash);
+  async function damageCopies(
+    { fault, isStarted }: Damage,
+    crash: Crash,
+    at: number,
+  ): Promise<DamagedCopies> {
+    const others = fault === 'damagedMembers' ? [join(dir, 'second'), join(dir, 'third')] : [];
+    const dataDirs = [copy.dataDir, ...others];
+    const damageChance = chance.stream(`damage/${at}`);
+    for (const [member, dataDir] of dataDirs.entries()) {
+      rmSync(dataDir, { recursive: true, force: true });
+      execFileSync('cp', ['-a', '--sparse=always', source.dataDir, dataDir]);
+      const database = join(dataDir, 'member/snap/db');
+      directoryFaults[fault]({ dataDir, database, binaries, member }, damageChance, crash);
+    }
     for (let start = 0; isStarted && start < failedStartsMax; start++) {
       const isServing = await copy.start(binaries, damagedMsMax);
       await copy.kill();
       if (isServing) break;
     }
+    return { dataDirs, served: crash.served, surviving: survivingKeys(dataDirs, crash.served) };
   }
 
   async function serve(args: readonly string[], timeoutMs: number): Promise<ServedState | undefined> {
@@ -86,14 +104,14 @@ export async function* runSalvageTrials(series: TrialSeries): AsyncGenerator<Sal
 
   async function salvage(
     { fault }: Damage,
-    { served }: Crash,
+    copies: DamagedCopies,
     options: readonly string[],
   ): Promise<RemedyResult> {
     const output = join(dir, 'salvaged.db');
     rmSync(output, { force: true });
-    const args = [...salvageArguments(output, copy.dataDir, binaries), ...options];
+    const args = [...salvageArguments(output, copies.dataDirs, binaries), ...options];
     const { code, stdout, stderr } = await runProgram(programPaths.coordinator, args, { cwd: dir });
-    const expected = { served, history, hasWholeLog: !damagesWal(fault) };
+    const expected = { ...copies, history, hasWholeLog: !damagesWal(fault) };
     if (code !== 0 && code !== 3)
       return { ...evaluate(undefined, 'incomplete', expected), detail: stdout + stderr };
     const { grade, base, caveats } = JSON.parse(stdout) as {
@@ -107,25 +125,30 @@ export async function* runSalvageTrials(series: TrialSeries): AsyncGenerator<Sal
     return { ...evaluate(result, grade, expected), detail: `${base.kind}: ${caveats.join(' ')}` };
   }
 
-  async function restoreUnchecked({ served }: Crash): Promise<RemedyResult> {
+  async function restoreUnchecked(copies: DamagedCopies): Promise<RemedyResult> {
     const result = await serve([copy.database, '--skip-hash-check'], damagedMsMax);
-    return { ...evaluate(result, 'noDamageFound', { served, history, hasWholeLog: false }), detail: '' };
+    return { ...evaluate(result, 'noDamageFound', { ...copies, history, hasWholeLog: false }), detail: '' };
   }
 
   try {
     let crash: Crash | undefined;
     for (const [at, damage] of damages.entries()) {
       if (crash === undefined || at % directoriesPerCrash === 0) crash = await member.crash(snapshot);
-      await damageCopy(damage, crash, at);
+      const copies = await damageCopies(damage, crash, at);
       yield {
         ...damage,
         name: `${label}/${at}`,
-        withSnapshot: await salvage(damage, crash, ['--base', snapshot]),
-        withoutSnapshot: await salvage(damage, crash, []),
-        etcdutl: await restoreUnchecked(crash),
+        withSnapshot: await salvage(damage, copies, ['--base', snapshot]),
+        withoutSnapshot: await salvage(damage, copies, []),
+        etcdutl: await restoreUnchecked(copies),
       };
       if (!keeps) continue;
-      renameSync(copy.dataDir, join(dir, String(at)));
+      for (const [member, dataDir] of copies.dataDirs.entries())
+        renameSync(dataDir, join(dir, `${at}-${member}`));
+      writeFileSync(
+        join(dir, `${at}.json`),
+        JSON.stringify({ ...damage, keys: [...copies.served.keys.values()] }),
+      );
       copyFileSync(snapshot, join(dir, `${at}.db`));
     }
   } finally {
@@ -134,6 +157,19 @@ export async function* runSalvageTrials(series: TrialSeries): AsyncGenerator<Sal
   }
 }
 
-export function salvageArguments(output: string, dataDir: string, { etcd }: EtcdBinaries): string[] {
-  return ['snapshot', 'save', output, '--data-dir', dataDir, '--etcd', etcd, '-o', 'json'];
+export function salvageArguments(
+  output: string,
+  dataDirs: readonly string[],
+  { etcd }: EtcdBinaries,
+): string[] {
+  return [
+    'snapshot',
+    'save',
+    output,
+    ...dataDirs.flatMap((each) => ['--data-dir', each]),
+    '--etcd',
+    etcd,
+    '-o',
+    'json',
+  ];
 }

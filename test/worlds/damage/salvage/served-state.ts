@@ -5,11 +5,13 @@ import type { EtcdBinaries } from '../../../support/etcd-binaries.js';
 import { type ProgramOutcome, runProgram } from '../../../support/programs.js';
 import type { GatewayEtcd } from '../gateway-etcd.js';
 
-/** The gateway also returns the version, the creation revision and the lease. */
+/** The gateway also returns the lease. */
 interface ServedKey {
   readonly key: string;
   readonly value?: string;
+  readonly create_revision: string;
   readonly mod_revision: string;
+  readonly version: string;
 }
 
 export interface ServedState {
@@ -74,6 +76,10 @@ export class WatchedHistory {
       else keys.set(kv.key, kv);
     }
     return keys;
+  }
+
+  hadValue({ key, value }: ServedKey): boolean {
+    return this.events.some(({ type, kv }) => type !== 'DELETE' && kv.key === key && kv.value === value);
   }
 
   private async record(chunks: AsyncIterable<string>): Promise<void> {

@@ -21,6 +21,9 @@ export interface Evaluation {
   readonly keys: number;
   /** With their final value. */
   readonly returned: number;
+  /** The keys whose records are still in the data directories, and how many of those were returned. */
+  readonly surviving: number;
+  readonly survivingReturned: number;
   /** Returned with another revision, version or lease. */
   readonly renumbered: number;
   readonly missing: number;
@@ -29,10 +32,13 @@ export interface Evaluation {
   /** With any other value, or revived. */
   readonly wrong: number;
   readonly revived: number;
+  /** Wrong, with a value that the key once had. */
+  readonly outdated: number;
 }
 
 interface Source {
   readonly served: ServedState;
+  readonly surviving: ReadonlySet<string>;
   readonly history: WatchedHistory;
   /** Whether the remedy had an intact WAL, so that an earlier state is wrong. */
   readonly hasWholeLog: boolean;
@@ -40,17 +46,29 @@ interface Source {
 
 export function evaluate(result: ServedState | undefined, grade: Grade, source: Source): Evaluation {
   const final = source.served.keys;
-  const counts = { keys: final.size, returned: 0, renumbered: 0, earlier: 0, wrong: 0, revived: 0 };
+  const counts = {
+    keys: final.size,
+    returned: 0,
+    surviving: source.surviving.size,
+    survivingReturned: 0,
+    renumbered: 0,
+    earlier: 0,
+    wrong: 0,
+    revived: 0,
+    outdated: 0,
+  };
   if (result === undefined) return { ...counts, verdict: 'fails', missing: final.size };
   const atRevision = source.history.keysAt(result.revision);
   for (const [key, record] of result.keys) {
     if (final.has(key) && record.value === final.get(key)?.value) {
       counts.returned += 1;
+      if (source.surviving.has(key)) counts.survivingReturned += 1;
       if (!isDeepStrictEqual(record, final.get(key))) counts.renumbered += 1;
     } else if (isDeepStrictEqual(record, atRevision.get(key))) counts.earlier += 1;
     else {
       counts.wrong += 1;
       if (!final.has(key)) counts.revived += 1;
+      else if (source.history.hadValue(record)) counts.outdated += 1;
     }
   }
   const missing = [...final.keys()].filter((key) => !result.keys.has(key)).length;

@@ -1,0 +1,29 @@
+/** Finds the keys that a perfect salvage could return, by searching the damaged files for their bytes. */
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { encodeMessage } from '@etcd-agent/etcd';
+import { walFiles } from './aged-member.js';
+import type { ServedState } from './served-state.js';
+
+const unusedSpace = Buffer.alloc(64 * 1024);
+
+/** A key survives if a database has its last record, even in a page without a header, or if a WAL has its put. */
+export function survivingKeys(dataDirs: readonly string[], { keys }: ServedState): Set<string> {
+  const databases = dataDirs.map((dataDir) => readFileSync(join(dataDir, 'member/snap/db')));
+  const wals = dataDirs.flatMap(walFiles).map((path) => {
+    const wal = readFileSync(path);
+    return wal.subarray(0, wal.indexOf(unusedSpace));
+  });
+  const surviving = new Set<string>();
+  for (const served of keys.values()) {
+    const key = Buffer.from(served.key, 'base64');
+    const value = Buffer.from(served.value ?? '', 'base64');
+    const numbers = [served.create_revision, served.mod_revision, served.version].map(BigInt);
+    const record = Buffer.from(encodeMessage(key, ...numbers, value));
+    const put = Buffer.from(encodeMessage(key, value));
+    if (databases.some((file) => file.includes(record)) || wals.some((file) => file.includes(put)))
+      surviving.add(served.key);
+  }
+  return surviving;
+}
