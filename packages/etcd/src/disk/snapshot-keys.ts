@@ -9,7 +9,7 @@ import type { KeyRange } from '../keys/key-range.js';
 import { decodeLatin1 } from '../keys/key-text.js';
 import { MalformedDataError, ProtobufFieldReader } from '../protobuf.js';
 import { BoltFile, type ReadAt } from './bolt.js';
-import { type BoltEntry, BoltError } from './bolt-page.js';
+import { type BoltEntry, BoltError, viewOf } from './bolt-page.js';
 import { KeyIndex, type RecordPosition } from './key-index.js';
 
 /** Enough for about 3,000,000 keys in one scan. */
@@ -20,7 +20,7 @@ const keptRecordBytesMax = 64 * 1024;
 const tombstoneBytes = 18;
 
 /** Narrows a range to the keys that it accepts. `key` is a latin1 string, and `lease` is "0" if there is none. */
-type Select = (key: string, lease: string) => boolean;
+type Select = (key: string, lease: string, revision: bigint) => boolean;
 
 interface Selection {
   readonly select?: Select;
@@ -63,13 +63,15 @@ function recordIndexer(
   { select, skipsUpdate, revision: until }: Selection,
 ): (record: BoltEntry) => void {
   const lastRevision = until === undefined ? undefined : BigInt(until);
-  return ({ key: revision, value, valueOffset }) => {
-    if (lastRevision !== undefined && Buffer.from(revision).readBigUInt64BE() > lastRevision) return;
+  return ({ key: storedKey, value, valueOffset }) => {
+    if (storedKey.length < tombstoneBytes - 1) throw new BoltError('a record has no revision');
+    const revision = viewOf(storedKey).getBigUint64(0);
+    if (lastRevision !== undefined && revision > lastRevision) return;
     const stored = decode(value);
     const key = decodeLatin1(stored.key);
     if (key < from || !index.covers(key)) return;
     let effect: RecordPosition['effect'] = 'put';
-    if (revision.length === tombstoneBytes || select?.(key, stored.lease) === false) {
+    if (storedKey.length === tombstoneBytes || select?.(key, stored.lease, revision) === false) {
       if (!index.mayHave(key)) return;
       effect = 'remove';
     } else if (skipsUpdate !== undefined && index.mayHave(key) && skipsUpdate(stored.value)) {

@@ -52,13 +52,16 @@ export function limitZeroed<T extends ZeroedRecord>(
   });
 }
 
-export function formatZeroedKey({ key }: ZeroedRecord): string {
+export function formatZeroedKey({ key }: Pick<ZeroedRecord, 'key'>): string {
   const text = formatKey(Buffer.from(key, 'latin1'));
   return text.length > keyTextMax ? `${text.slice(0, keyTextMax)}...` : text;
 }
 
 /** Returns one warning, or none if there are no records. */
-export function zeroedWarnings([first, ...others]: readonly ZeroedRecord[]): string[] {
+export function zeroedWarnings([first, ...others]: readonly Pick<
+  ZeroedRecord,
+  'key' | 'revision'
+>[]): string[] {
   if (first === undefined) return [];
   const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
   return [`the value of ${formatZeroedKey(first)} at revision ${first.revision} has a block of zeros${more}`];

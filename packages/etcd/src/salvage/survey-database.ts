@@ -5,12 +5,26 @@ import { BoltFile, boltMetaBytes, type ReadAt } from '../disk/bolt.js';
 import { BoltError, pageHeadBytes } from '../disk/bolt-page.js';
 import { withOverlay } from '../edit/append-entries.js';
 import { checkDatabase } from '../integrity/check-database.js';
-import { MalformedDataError } from '../protobuf.js';
+import type { ZeroedRecord } from '../integrity/zeroed-blocks.js';
+import { ifDamaged } from './if-damaged.js';
+import { newestReadableRecord } from './newest-readable.js';
 import type { BaseState, DatabaseSurvey, RecordFingerprint } from './sources.js';
 import { newestRecords } from './stored-records.js';
 
+export interface SurveyedDatabase extends DatabaseSurvey {
+  /** The base's values with a block of zeros. The caller adds a warning for those that it cannot confirm. */
+  readonly zeroed: readonly ZeroedRecord[];
+}
+
 /** Damage never throws, but errors from `readAt` are propagated. The file must not change meanwhile. */
-export async function surveyDatabase(readAt: ReadAt): Promise<DatabaseSurvey> {
+export async function surveyDatabase(readAt: ReadAt): Promise<SurveyedDatabase> {
+  const survey = await surveyTransactions(readAt);
+  if (survey.damage === null) return survey;
+  const newest = await newestReadableRecord(readAt, survey.newest?.revision ?? 0);
+  return { ...survey, newest: newest ?? survey.newest };
+}
+
+async function surveyTransactions(readAt: ReadAt): Promise<SurveyedDatabase> {
   const last = await surveyTransaction(readAt, 'database');
   const readPrevious = last.base === null ? await previousTransaction(readAt).catch(ifDamaged) : undefined;
   if (readPrevious === undefined) return last;
@@ -19,6 +33,7 @@ export async function surveyDatabase(readAt: ReadAt): Promise<DatabaseSurvey> {
   return {
     damage: last.damage,
     warnings: [],
+    zeroed: previous.zeroed,
     base: previous.warnings.length === 0 ? previous.base : null,
     newest: last.newest ?? previous.newest,
     clusterVersion: last.clusterVersion ?? previous.clusterVersion,
@@ -38,11 +53,17 @@ export async function previousTransaction(readAt: ReadAt): Promise<ReadAt> {
   return (from, length) => (from < 2 * pageBytes ? readPatched(from, length) : readAt(from, length));
 }
 
-async function surveyTransaction(readAt: ReadAt, kind: BaseState['kind']): Promise<DatabaseSurvey> {
+async function surveyTransaction(readAt: ReadAt, kind: BaseState['kind']): Promise<SurveyedDatabase> {
   const verdict = await checkDatabase(readAt);
   const backend = await readBackend(readAt).catch(ifDamaged);
   const newest = (await newestPut(readAt).catch(ifDamaged)) ?? null;
-  const known = { newest, clusterVersion: backend?.clusterVersion ?? null, warnings: [], base: null };
+  const known = {
+    newest,
+    clusterVersion: backend?.clusterVersion ?? null,
+    warnings: [],
+    zeroed: [],
+    base: null,
+  };
   if (verdict.kind !== 'sound') return { ...known, damage: verdict.reason };
   const index = Number(backend?.consistentIndex);
   if (backend === undefined || !Number.isSafeInteger(index))
@@ -50,16 +71,11 @@ async function surveyTransaction(readAt: ReadAt, kind: BaseState['kind']): Promi
   // etcd creates a new database if the file is missing. It is a base only if the cluster started empty.
   if (index === 0) return { ...known, damage: 'it has applied no raft entry' };
   const base = { kind, index, term: Number(backend.term), revision: Number(backend.revision) };
-  return { ...known, damage: null, warnings: verdict.warnings, base };
+  return { ...known, damage: null, warnings: verdict.warnings, zeroed: verdict.zeroed?.records ?? [], base };
 }
 
 /** Only a put repeats its revision, which shows that the record is intact. */
 async function newestPut(readAt: ReadAt): Promise<RecordFingerprint | undefined> {
   const records = await newestRecords(await BoltFile.open(readAt), 1);
   return records.find(({ value }) => value !== undefined)?.fingerprint;
-}
-
-export function ifDamaged(error: unknown): undefined {
-  if (error instanceof BoltError || error instanceof MalformedDataError) return undefined;
-  throw error;
 }

@@ -175,3 +175,23 @@ test("with any damage, a deposed leader's entries are never mixed with its succe
     { numRuns: 200, seed: 1 },
   );
 });
+
+test.each([
+  { member: 'received them again', term: 2, runs: [{ after: 4, last: 30 }] },
+  {
+    member: 'reused their indexes',
+    term: 3,
+    runs: [
+      { after: 4, last: 12 },
+      { after: 19, last: 30 },
+    ],
+  },
+])('etcd cut off committed entries, and the member $member', async ({ term, runs }) => {
+  const [broken] = flip(encode(entries(5, 20, 2)), '13/2');
+  const [current] = encode([...entries(5, 12, 2), ...entries(13, 30, term)]);
+  const name = `${'0'.repeat(16)}-${'0'.repeat(16)}.wal`;
+  const read = async (file: string, offset: number, bytes: number) =>
+    (file === name ? current! : broken!).subarray(offset, offset + bytes);
+  const { survey } = await surveyWal({ segments: async () => [name], read }, [`${name}.broken`]);
+  expect(survey).toMatchObject({ runs, hasDamagedEnd: false });
+});

@@ -1,6 +1,7 @@
 /** Finds everything that is readable in a WAL, and reads the pieces that a plan selects. */
 
 import { changesData } from '../disk/raft-request.js';
+import { isWalSegment } from '../disk/wal.js';
 import { type RaftEntry, readEntry, type WalFiles } from '../disk/wal-entries.js';
 import { walRecordType } from '../disk/wal-record.js';
 import type { LogEntry, LogSegment } from '../history/segment.js';
@@ -17,14 +18,40 @@ export interface SurveyedWal {
   read(piece: Pick<LogPiece, 'after' | 'last' | 'term'>, history: string): AsyncGenerator<LogSegment>;
 }
 
+/** The end of a file before etcd cut it off. */
+interface OriginalEnd {
+  readonly committed: number;
+  readonly term: number;
+}
+
 /** A survey lists at most this many runs and damaged parts, and omits the oldest. */
 const listedMax = 256;
 const segmentBytes = 2 * 1024 ** 2;
 
-/** Damage never throws, but errors from `files` are propagated. */
-export async function surveyWal(files: WalFiles): Promise<SurveyedWal> {
-  const surveyor = new WalSurveyor();
-  for (const file of await files.segments()) await surveyor.addFile(file, new WalScanner(files, file));
+/** etcd begins the next file as soon as one has this size. */
+const fullFileBytes = 64_000_000;
+
+/** Before etcd cuts off a WAL file at a torn record, it saves a copy under such a name. */
+export function isBrokenSegment(name: string): boolean {
+  return name.endsWith('.broken') && isWalSegment(name.slice(0, -'.broken'.length));
+}
+
+/**
+ * Damage never throws, but errors from `files` are propagated.
+ * @param broken the directory's files for which `isBrokenSegment` is true
+ */
+export async function surveyWal(files: WalFiles, broken: readonly string[] = []): Promise<SurveyedWal> {
+  const originals: OriginalEnd[] = [];
+  for (const file of broken) originals.push(await originalEnd(files, file));
+  const surveyor = new WalSurveyor(originals);
+  for (const file of await files.segments()) {
+    const scanner = new WalScanner(files, file);
+    await surveyor.addFile(file, scanner);
+    const offset = scanner.writtenBytes;
+    // A running etcd may have added the next file meanwhile.
+    if (offset >= fullFileBytes && file === (await files.segments()).at(-1))
+      surveyor.addDamage({ file, offset, bytes: 0 });
+  }
   const { runs, ...survey } = surveyor.finish();
   return {
     survey: { ...survey, runs: runs.map(({ spans: _spans, ...run }) => run) },
@@ -32,14 +59,25 @@ export async function surveyWal(files: WalFiles): Promise<SurveyedWal> {
   };
 }
 
+async function originalEnd(files: WalFiles, file: string): Promise<OriginalEnd> {
+  const surveyor = new WalSurveyor([]);
+  await surveyor.addFile(file, new WalScanner(files, file));
+  const { knownIndex, runs } = surveyor.finish();
+  return { committed: knownIndex, term: runs.at(-1)?.terms.at(-1)?.term ?? Number.POSITIVE_INFINITY };
+}
+
 class WalSurveyor {
   private readonly log = new WalRuns();
   private readonly clusterIds = new Set<string>();
   private readonly damage: LogDamage[] = [];
-  private knownIndex = 0;
+  private knownIndex: number;
   private hasDamagedEnd = false;
   private isRestored = false;
   private previous: ScannedRecord | undefined;
+
+  constructor(private readonly originals: readonly OriginalEnd[]) {
+    this.knownIndex = Math.max(0, ...originals.map(({ committed }) => committed));
+  }
 
   async addFile(file: string, scanner: WalScanner): Promise<void> {
     let offset = 0;
@@ -71,7 +109,7 @@ class WalSurveyor {
     };
   }
 
-  private addDamage(damage: LogDamage): void {
+  addDamage(damage: LogDamage): void {
     const last = this.damage.at(-1);
     if (last?.file === damage.file && last.offset === damage.offset) this.damage.pop();
     this.damage.push(damage);
@@ -82,16 +120,24 @@ class WalSurveyor {
   /** The checksum does not cover the type, so this returns false unless the record has the shape of its type. */
   private addRecord(record: ScannedRecord, file: string): boolean {
     try {
-      if (record.type === walRecordType.entry) {
-        this.log.addEntry(readEntry(record.data), file, record.start);
-        this.hasDamagedEnd = false;
-      } else if (!this.addFields(record.type, new ProtobufMessage(record.data))) return false;
+      if (record.type === walRecordType.entry) this.addEntry(readEntry(record.data), file, record);
+      else if (!this.addFields(record.type, new ProtobufMessage(record.data))) return false;
     } catch (error) {
       if (error instanceof MalformedDataError) return false;
       throw error;
     }
     this.previous = record;
     return true;
+  }
+
+  /** A lone member reuses the indexes that etcd cut off, but its database has the original entries and skips these. */
+  private addEntry(entry: RaftEntry, file: string, { start }: ScannedRecord): void {
+    if (this.originals.some(({ committed, term }) => entry.index <= committed && entry.term > term)) {
+      if (!this.hasDamagedEnd) this.addDamage({ file, offset: start.offset, bytes: 0 });
+      return;
+    }
+    this.log.addEntry(entry, file, start);
+    this.hasDamagedEnd = false;
   }
 
   private addFields(type: number, fields: ProtobufMessage): boolean {

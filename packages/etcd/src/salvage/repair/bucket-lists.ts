@@ -11,7 +11,7 @@ import { isRevisionKey } from '../../integrity/record-check.js';
 import { TreeCheck } from '../../integrity/tree-check.js';
 import { decodeLatin1 } from '../../keys/key-text.js';
 import { ProtobufMessage } from '../../protobuf.js';
-import { ifDamaged } from '../survey-database.js';
+import { ifDamaged } from '../if-damaged.js';
 import type { PageIndex } from './page-index.js';
 
 export interface BucketList {
@@ -27,6 +27,8 @@ export type Bucket = Map<string, Uint8Array>;
 
 export interface RecoveredBuckets {
   readonly buckets: Map<string, Bucket>;
+  /** False if the leases are missing, or older than the log. */
+  readonly hasLeases: boolean;
   readonly warnings: readonly string[];
 }
 
@@ -68,7 +70,8 @@ export async function recoverBuckets(
   const warnings: string[] = [];
   for (const name of ['alarm', 'cluster', 'meta']) await recover(name, lists);
   const recent = lists.filter(({ index }, at) => at === 0 || index >= logStart);
-  if (!(await recover('lease', recent))) {
+  const hasLeases = await recover('lease', recent);
+  if (!hasLeases) {
     await recover('lease', lists);
     warnings.push('its list of leases is damaged');
   }
@@ -85,7 +88,7 @@ export async function recoverBuckets(
     auth.delete('authEnabled');
     warnings.push(`its users or roles are lost, ${authAdvice}`);
   } else if (!hasUsers || !hasRoles) warnings.push('its users or roles are lost');
-  return { buckets, warnings };
+  return { buckets, hasLeases, warnings };
 }
 
 async function withSameAuthRevision(lists: readonly BucketList[]): Promise<BucketList[]> {

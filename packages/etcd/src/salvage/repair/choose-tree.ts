@@ -1,11 +1,11 @@
 /**
- * Selects one version of the `key` bucket's tree. Versions are never merged: a free page can hold a key whose deletion has
- * been compacted since.
+ * Selects one version of the `key` bucket's tree. Outside its holes, versions are never merged: a free page can hold a
+ * key whose deletion has been compacted since.
  */
 
 import type { Page } from '../../disk/bolt-page.js';
 import { isRevisionKey, revisionOf } from '../../integrity/record-check.js';
-import { ifDamaged } from '../survey-database.js';
+import { ifDamaged } from '../if-damaged.js';
 import type { BucketList } from './bucket-lists.js';
 import type { PageIndex } from './page-index.js';
 
@@ -26,6 +26,8 @@ export interface LeafSlot {
   /** The key of the next slot. */
   readonly limit: Uint8Array | undefined;
   readonly depth: number;
+  /** Set for a hole whose page has no keys at all. In any other hole, `key` may be what is damaged. */
+  readonly isUnreadable?: boolean;
 }
 
 interface MeasuredTree extends Omit<Tree, 'hasStart'> {
@@ -40,7 +42,10 @@ interface MeasuredTree extends Omit<Tree, 'hasStart'> {
 const candidatesMax = 12;
 const depthMax = 32;
 
-/** Prefers the tree that loses the fewest compacted revisions, because a replay cannot restore those. */
+/**
+ * Prefers a tree that loses no compacted revision, because a replay cannot restore those. The newest transaction is next,
+ * because other members can prove the content of its holes, and then the tree that loses the fewest.
+ */
 export async function chooseTree(
   pages: PageIndex,
   lists: readonly BucketList[],
@@ -72,11 +77,20 @@ export async function chooseTree(
       const coveredCompacted = tree.coveredCompacted + Math.min(before, compacted);
       return { ...tree, hasStart, coveredCompacted, covered: tree.covered + before };
     });
-  return ranked.sort((a, b) => b.coveredCompacted - a.coveredCompacted || b.covered - a.covered)[0];
+  const [best] = ranked.sort((a, b) => b.coveredCompacted - a.coveredCompacted || b.covered - a.covered);
+  if (best === undefined || best.coveredCompacted >= compacted) return best;
+  return ranked.find(({ list, hasStart }) => list !== undefined && list === lists[0] && hasStart) ?? best;
 }
 
-/** Yields the leaves and holes in key order, and reads only branches. A replaced right edge is followed by a hole. */
-export async function* leafSlots(pages: PageIndex, root: number): AsyncGenerator<LeafSlot> {
+/**
+ * Yields the leaves and holes in key order, and reads only branches. A replaced right edge is followed by a hole.
+ * @param from skips the slots that end before this key
+ */
+export async function* leafSlots(
+  pages: PageIndex,
+  root: number,
+  from?: Uint8Array,
+): AsyncGenerator<LeafSlot> {
   const visited = new Set<number>();
 
   async function* walk(slot: LeafSlot, mayReplace: boolean): AsyncGenerator<LeafSlot> {
@@ -87,18 +101,22 @@ export async function* leafSlots(pages: PageIndex, root: number): AsyncGenerator
     const page = isMatch ? await pages.file.page(id).catch(ifDamaged) : undefined;
     const children = page && childrenOf(page, slot);
     if (children !== undefined) {
-      for (const child of children) yield* walk(child, true);
+      for (const child of children) if (!endsBefore(child, from)) yield* walk(child, true);
       return;
     }
     if (limit === undefined && mayReplace) {
       const version = pages.startingAt(revisionOf(key)).find((each) => !visited.has(each));
       if (version !== undefined) yield* walk({ ...slot, id: version }, false);
     }
-    yield { ...slot, id: undefined };
+    yield { ...slot, id: undefined, isUnreadable: !pages.first[id] };
   }
 
   const key = (await pages.file.page(root)).keyAt(0);
   yield* walk({ id: root, key, limit: undefined, depth: 0 }, false);
+}
+
+function endsBefore({ limit }: LeafSlot, key: Uint8Array | undefined): boolean {
+  return limit !== undefined && key !== undefined && Buffer.compare(limit, key) <= 0;
 }
 
 function childrenOf(branch: Page, parent: LeafSlot): LeafSlot[] | undefined {
@@ -132,6 +150,8 @@ async function candidateRoots(
   const widest = pages.branches.toSorted((a, b) => span(b) - span(a)).slice(0, candidatesMax);
   for (const id of [...widest, ...pages.startingAt(pages.lowestRevision).slice(0, 1)])
     if (!roots.has(id)) roots.set(id, undefined);
+  const anyLeaf = pages.isLeaf.indexOf(1);
+  if (anyLeaf > 0 && !roots.has(anyLeaf)) roots.set(anyLeaf, undefined);
   return roots;
 }
 

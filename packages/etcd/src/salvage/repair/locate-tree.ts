@@ -1,8 +1,8 @@
 /** Decides at which revision a damaged tree ends, and after which raft entry the replay begins. */
 
-import { revisionOf } from '../../integrity/record-check.js';
+import { isRevisionKey, revisionOf } from '../../integrity/record-check.js';
+import { type Hole, lastRevisionBefore, type TreeItem, type TreeRecord } from './leaf-records.js';
 import type { LogEvidence } from './log-evidence.js';
-import type { TreeItem, TreeRecord } from './tree-records.js';
 
 /** The store had this revision after this raft entry. */
 export interface Anchor {
@@ -39,16 +39,23 @@ export async function locateTree(
   // The first write has revision 2.
   let newest = 1;
   let holeStart: number | undefined;
+  let isFilled = false;
+  const extent = (): TreeExtent => {
+    const filled = holeStart !== undefined && isFilled ? [{ first: holeStart, last: newest }] : [];
+    return { anchor, newest, endsInHole: holeStart !== undefined, holes: [...holes, ...filled] };
+  };
   for await (const leaf of items)
     for (const item of leaf) {
-      if (item.kind === 'hole') holeStart ??= item.revision === newest ? newest : newest + 1;
-      else if (item.kind !== 'marker' && lastMissingBefore(item, newest) > Math.max(newest, compacted))
-        holeStart ??= newest + 1;
-      if (holeStart !== undefined && anchor !== undefined && anchor.revision >= compacted)
-        return { anchor, newest, endsInHole: true, holes };
+      const missing =
+        item.kind === 'hole' ? firstInHole(item, newest) : firstSkipped(item, newest, compacted);
+      holeStart ??= missing;
+      if (missing !== undefined && anchor !== undefined && anchor.revision >= compacted) return extent();
       if (item.kind === 'hole') continue;
-      if (holeStart !== undefined) {
-        const last = lastMissingBefore(item, newest);
+      // An unverified record leaves its hole open, but can be an anchor.
+      isFilled = item.isUnverified === true;
+      if (isFilled) holeStart = Math.min(holeStart ?? item.revision, item.revision);
+      else if (holeStart !== undefined) {
+        const last = Math.max(newest, lastRevisionBefore(item.entry.key));
         holes.push({ first: Math.min(holeStart, last), last });
         holeStart = undefined;
       }
@@ -56,12 +63,17 @@ export async function locateTree(
       const next = anchorOf(item);
       if (next !== undefined && from <= next.index && next.index < to) anchor = next;
     }
-  return { anchor, newest, endsInHole: holeStart !== undefined, holes };
+  return extent();
 }
 
-function lastMissingBefore({ revision, entry }: TreeRecord, newest: number): number {
-  const isFirstOfRevision = revisionOf(entry.key.subarray(9)) === 0;
-  return Math.max(newest, isFirstOfRevision ? revision - 1 : revision);
+function firstInHole({ from }: Hole, newest: number): number {
+  return isRevisionKey(from) && revisionOf(from) === newest ? newest : newest + 1;
+}
+
+function firstSkipped({ kind, entry }: TreeRecord, newest: number, compacted: number): number | undefined {
+  return kind !== 'marker' && lastRevisionBefore(entry.key) > Math.max(newest, compacted)
+    ? newest + 1
+    : undefined;
 }
 
 /** The tree may have only some of an entry's records, so an entry with several writes is applied again. */

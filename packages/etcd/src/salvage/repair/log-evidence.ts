@@ -5,8 +5,8 @@ import { type RequestedWrite, requestFields } from '../../disk/raft-request.js';
 import type { LogEntry, LogSegment } from '../../history/segment.js';
 import { decodeLatin1 } from '../../keys/key-text.js';
 import { ProtobufMessage } from '../../protobuf.js';
+import { ifDamaged } from '../if-damaged.js';
 import { possibleWrites } from '../match-base.js';
-import { ifDamaged } from '../survey-database.js';
 
 export interface LoggedWrite {
   readonly index: number;

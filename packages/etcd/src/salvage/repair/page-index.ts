@@ -1,10 +1,10 @@
-/** Classifies every page of a damaged file, whether or not a tree refers to it. It takes 17 bytes of memory per page. */
+/** Classifies every page of a damaged file, whether or not a tree refers to it. It takes 29 bytes of memory per page. */
 
 import { BoltFile, pageSizes, type ReadAt } from '../../disk/bolt.js';
 import { type Page, pageHeadBytes, roundedUint64, viewOf } from '../../disk/bolt-page.js';
 import { isRevisionKey, revisionOf } from '../../integrity/record-check.js';
 import { decodeLatin1 } from '../../keys/key-text.js';
-import { ifDamaged } from '../survey-database.js';
+import { ifDamaged } from '../if-damaged.js';
 
 /** A longer page has a damaged length, because etcd limits a request to a few MiB. */
 const readBytesMax = 64 * 1024 ** 2;
@@ -23,6 +23,8 @@ export class PageIndex {
   readonly bucketLists: number[] = [];
   lowestRevision = Number.POSITIVE_INFINITY;
   highestRevision = 0;
+  /** The leaves by their first revision, and for each the highest revision that it or an earlier one has. */
+  private sorted: { readonly ids: Uint32Array; readonly reach: Float64Array } | undefined;
 
   /** @param committedLists the pages that the valid meta pages refer to, newest first */
   private constructor(
@@ -68,6 +70,25 @@ export class PageIndex {
     return ids.sort((a, b) => this.last[b]! - this.last[a]!);
   }
 
+  /** Returns the leaves that span any of these revisions, by their first revision. */
+  leavesBetween(first: number, last: number): Uint32Array {
+    this.sorted ??= this.sortLeaves();
+    const { ids, reach } = this.sorted;
+    const start = firstMatch(ids.length, (at) => reach[at]! >= first);
+    const end = firstMatch(ids.length, (at) => this.first[ids[at]!]! > last);
+    return ids.subarray(start, end).filter((id) => this.last[id]! >= first);
+  }
+
+  private sortLeaves(): NonNullable<PageIndex['sorted']> {
+    const ids = new Uint32Array(this.isLeaf.length)
+      .map((_, id) => id)
+      .filter((id) => this.isLeaf[id] === 1)
+      .sort((a, b) => this.first[a]! - this.first[b]!);
+    const reach = new Float64Array(ids.length);
+    for (let at = 0; at < ids.length; at++) reach[at] = Math.max(reach[at - 1] ?? 0, this.last[ids[at]!]!);
+    return { ids, reach };
+  }
+
   private add(page: Page): void {
     const id = Number(page.id);
     const key = page.keyAt(0);
@@ -82,10 +103,24 @@ export class PageIndex {
     this.lowestRevision = Math.min(this.lowestRevision, first);
     if (page.isLeaf) this.isLeaf[id] = 1;
     else this.branches.push(id);
-    const lastKey = page.keyAt(page.count - 1);
-    if (isRevisionKey(lastKey)) this.last[id] = Math.max(first, revisionOf(lastKey));
+    // The later blocks of a leaf can be lost.
+    let at = page.count - 1;
+    while (!isRevisionKey(page.keyAt(at))) at -= 1;
+    this.last[id] = Math.max(first, revisionOf(page.keyAt(at)));
     this.highestRevision = Math.max(this.highestRevision, this.last[id]);
   }
+}
+
+/** A binary search. `matches` must be false up to some position, and true from there on. */
+function firstMatch(length: number, matches: (at: number) => boolean): number {
+  let low = 0;
+  let high = length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (matches(middle)) high = middle;
+    else low = middle + 1;
+  }
+  return low;
 }
 
 /** A page begins with its ID, which matches its offset only for the right size. */

@@ -5,6 +5,7 @@ import { readStoredAuth } from '../../disk/stored-auth.js';
 import { PageWriter, requiredBuckets } from '../../edit/page-writer.js';
 import { checkDatabase } from '../../integrity/check-database.js';
 import { encodeMessage, ProtobufMessage } from '../../protobuf.js';
+import { surveyDatabase } from '../survey-database.js';
 import { repairTree } from './repair-tree.js';
 
 /** Without a value, it is a deletion. The first write has revision 2 and raft index 102. */
@@ -38,7 +39,10 @@ function valueAt(revision: number): string {
   return `<${revision}>`.padEnd(1500, '.');
 }
 
-function database(writes: readonly Write[], { compacted = 0, pageBytes = 4096 } = {}): Buffer {
+function database(
+  writes: readonly Write[],
+  { compacted = 0, pageBytes = 4096, removed = [] as number[] } = {},
+): Buffer {
   const parts: Uint8Array[] = [];
   const pages = new PageWriter(pageBytes, (offset, bytes) => {
     parts[offset / pageBytes] = bytes;
@@ -49,7 +53,7 @@ function database(writes: readonly Write[], { compacted = 0, pageBytes = 4096 } 
       : [revisionKey(at + 2), encodeMessage(key, BigInt(at + 2), BigInt(at + 2), 1n, value, lease)],
   );
   const content: Record<string, [string | Buffer, Uint8Array][]> = {
-    key: records,
+    key: records.filter((_, at) => !removed.includes(at + 2)),
     auth: [['authEnabled', Uint8Array.of(1)]],
     authRoles: [],
     authUsers: [['root', encodeMessage('root', '<password>', 'root')]],
@@ -83,10 +87,15 @@ function zeroPageWith(file: Buffer, text: string): Buffer {
 }
 
 /** The log begins with the entry of revision `from`. */
-async function repair(damaged: Buffer, log: readonly Uint8Array[], from = 2) {
+async function repair(damaged: Buffer, log: readonly Uint8Array[], from = 2, more = {}) {
   const entries = log.map((data, at) => ({ data, index: indexOffset + at + 2 })).slice(from - 2);
   const output = Buffer.alloc(2 * damaged.length + 65_536);
   const result = await repairTree({
+    name: 'own',
+    keepsZeros: false,
+    keepsUnlogged: false,
+    copies: [],
+    ...more,
     readAt: readerOf(damaged),
     writeAt: (offset, bytes) => output.set(bytes, offset),
     async *readLog() {
@@ -111,6 +120,7 @@ async function repair(damaged: Buffer, log: readonly Uint8Array[], from = 2) {
   return {
     ...result,
     revisions: new Map((await read('key')).map((each) => [each.text(1), each.number(3)])),
+    values: new Map((await read('key')).map((each) => [each.text(1), each.text(5)])),
     leases: (await read('lease')).map((each) => [each.number(1), each.number(2)]),
     auth: await readStoredAuth(readerOf(output)),
   };
@@ -241,3 +251,170 @@ test('damaged page headers give a valid database', async () => {
   });
   await fc.assert(property, { seed: 1, numRuns: 60 });
 });
+
+const compactedFile = (writes = history()) => database(writes, { compacted: 30 });
+const copyOf = (name: string, file: Buffer, more = {}) => ({
+  name,
+  readAt: readerOf(file),
+  isBackup: false,
+  isIndependent: true,
+  hasWarnings: false,
+  ...more,
+});
+const fill = (damaged: Buffer, copies: object[] = [], writes = history()) =>
+  repair(damaged, logOf(writes), 35, { copies });
+
+/** Appends the leaves of an earlier version that contain these texts. */
+function withFreeLeaves(file: Buffer, earlier: Buffer, ...texts: string[]): Buffer {
+  const leaves = texts.map((text, at) => {
+    const offset = Math.floor(earlier.indexOf(text) / 4096) * 4096;
+    const leaf = Buffer.from(earlier.subarray(offset, offset + 4096));
+    leaf.writeUInt32LE(file.length / 4096 + at);
+    return leaf;
+  });
+  return Buffer.concat([file, ...leaves]);
+}
+
+function withoutBranches(file: Buffer): Buffer {
+  for (let offset = 0; offset < file.length; offset += 4096)
+    if (file[offset + 8] === 1) file.fill(0, offset, offset + 4096);
+  return file;
+}
+
+test('members with the same history and compaction recover a range between them', async () => {
+  const copies = [
+    copyOf('b', zeroPageWith(compactedFile(), '<22>')),
+    copyOf('c', zeroPageWith(compactedFile(), '<20>')),
+  ];
+  const result = await fill(zeroPageWith(zeroPageWith(compactedFile(), '<20>'), '<22>'), copies);
+  expect(result).toMatchObject({ lost: [], warnings: [] });
+  expect(result.fills).toEqual([{ sources: new Set(['b', 'c']), first: 20, last: 23, isUnverified: false }]);
+  expect(result.revisions.size).toBe(40);
+});
+
+test('a range that every member has lost stays lost', async () => {
+  const damaged = zeroPageWith(compactedFile(), '<20>');
+  expect(await fill(damaged, [copyOf('b', damaged)])).toMatchObject({
+    lost: [{ first: 20, last: 21 }],
+    fills: [],
+  });
+});
+
+test.each([
+  ['has another compaction', copyOf('b', database(history(), { compacted: 10 }))],
+  ['has a warning', copyOf('b', compactedFile(), { hasWarnings: true })],
+  ['shares no later record', copyOf('b', compactedFile(history({}, 20)))],
+])('a copy that %s fills a range, which still counts as lost', async (_, copy) => {
+  const result = await fill(zeroPageWith(compactedFile(), '<20>'), [copy]);
+  const range = { first: 20, last: 21 };
+  expect(result).toMatchObject({ lost: [range], fills: [{ ...range, isUnverified: true }] });
+  expect(result.revisions.size).toBe(40);
+});
+
+test.each([2, 19, 39])('a copy whose history forks at revision %i fills nothing', async (fork) => {
+  const forked = history().map((write, at) => (at + 2 < fork ? write : { ...write, value: valueAt(-at) }));
+  const result = await fill(zeroPageWith(compactedFile(), '<20>'), [copyOf('b', compactedFile(forked))]);
+  expect(result).toMatchObject({ contradicting: ['b'], fills: [] });
+});
+
+test('a member goes before the detached leaves, and those before the backup', async () => {
+  const earlier = database(history());
+  const damaged = withFreeLeaves(zeroPageWith(compactedFile(), '<20>'), earlier, '<20>');
+  const backup = copyOf('backup', earlier, { isBackup: true });
+  expect((await fill(damaged, [backup, copyOf('b', earlier)])).fills[0]?.sources).toEqual(new Set(['b']));
+  expect((await fill(damaged, [backup])).fills[0]?.sources).toEqual(new Set(['own']));
+});
+
+test('a file that has lost its branches and buckets returns the keys of every leaf, as unverified', async () => {
+  const result = await fill(compactedFile().subarray(0, 22 * 4096));
+  expect(result).toMatchObject({
+    base: { revision: 41, index: 141 },
+    lost: [{ last: 41 }],
+    fills: [{ isUnverified: true, last: 41 }],
+  });
+  expect(result.revisions.size).toBe(40);
+});
+
+test('a free leaf revives no key outside a lost range, or that a later leaf skips', async () => {
+  const file = () =>
+    withFreeLeaves(
+      database(history(), { compacted: 30, removed: [5, 6, 10, 11] }),
+      database(history()),
+      '<5>',
+      '<10>',
+    );
+  expect((await fill(zeroPageWith(file(), '<20>'))).revisions.has('k10')).toBe(false);
+  const { revisions } = await fill(withoutBranches(file()));
+  expect([revisions.has('k4'), revisions.has('k5')]).toEqual([true, false]);
+});
+
+test('a backup revives no key between leaves that are adjacent in the file', async () => {
+  const damaged = zeroPageWith(
+    withoutBranches(database(history(), { compacted: 30, removed: [10, 11] })),
+    '<20>',
+  );
+  const { revisions } = await fill(damaged, [copyOf('backup', database(history()), { isBackup: true })]);
+  expect([revisions.has('k10'), revisions.has('k20')]).toEqual([false, true]);
+});
+
+test('a filled key is left out if its lease has expired, or if the log deletes it', async () => {
+  const writes = history({
+    20: { key: 'k20', value: valueAt(20), lease: 7n },
+    36: { key: 'k21', expects: 21 },
+  });
+  const damaged = zeroPageWith(database(writes, { compacted: 37, removed: [36] }), '<20>');
+  const { revisions } = await fill(damaged, [copyOf('b', database(writes))], writes);
+  expect([revisions.has('k20'), revisions.has('k21')]).toEqual([false, false]);
+});
+
+test('a value with a block of zeros is replaced or confirmed by another copy, or else named', async () => {
+  const value = '<large>'.padEnd(24_000, '.');
+  const writes = history({ 20: { key: 'k20', value } });
+  const damaged = compactedFile(writes);
+  const block = Math.ceil(damaged.indexOf('<large>') / 4096) * 4096;
+  damaged.fill(0, block, block + 4096);
+  const replaced = await fill(damaged, [
+    copyOf('b', damaged),
+    copyOf('backup', database(writes), { isBackup: true }),
+  ]);
+  expect([replaced.lost, replaced.warnings, replaced.values.get('k20')]).toEqual([[], [], value]);
+  expect(await fill(damaged, [copyOf('b', damaged)])).toMatchObject({ lost: [], warnings: [] });
+  for (const keepsZeros of [true, false]) {
+    const copies = [copyOf('b', damaged, { isIndependent: false })];
+    const { warnings, values } = await repair(damaged, logOf(writes), 35, { copies, keepsZeros });
+    expect(warnings).toEqual(['the value of k20 at revision 20 has a block of zeros']);
+    expect(values.has('k20')).toBe(keepsZeros);
+  }
+});
+
+test('a result with no lost range has every record, whichever blocks the members have lost', async () => {
+  const writes = history({}, 240).map((write, at) =>
+    at % 7 === 0 ? { ...write, value: write.value!.repeat(7) } : write,
+  );
+  const sound = database(writes, { compacted: 230 });
+  const blocks = fc.array(fc.nat(sound.length / 4096 - 1), { minLength: 6, maxLength: 20 });
+  let complete = 0;
+  const property = fc.asyncProperty(blocks, blocks, async (...lost) => {
+    const [own, other] = lost.map((each) =>
+      each.reduce((file, at) => file.fill(0, at * 4096, (at + 1) * 4096), Buffer.from(sound)),
+    );
+    const result = await repair(own!, logOf(writes), 225, {
+      copies: [copyOf('b', other!, { isIndependent: false })],
+    });
+    const expected = new Map(writes.slice(0, result.base.revision - 1).map(({ key, value }) => [key, value]));
+    expect([...result.values].filter(([key, value]) => expected.get(key) !== value)).toEqual([]);
+    if (result.lost.length > 0) return;
+    complete += 1;
+    expect(result.values.size).toBe(expected.size);
+  });
+  await fc.assert(property, { seed: 1, numRuns: 30 });
+  expect(complete).toBeGreaterThan(0);
+});
+
+test.each([{}, { 41: { key: 'k2' } }])(
+  'a survey finds the last revision of a file without a header: %j',
+  async (changes) => {
+    const { newest } = await surveyDatabase(readerOf(database(history(changes)).fill(0, 0, 8192)));
+    expect(newest?.revision).toBe(41);
+  },
+);

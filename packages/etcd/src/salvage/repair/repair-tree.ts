@@ -3,19 +3,23 @@
 import type { ReadAt } from '../../disk/bolt.js';
 import { PageWriter, type WriteAt } from '../../edit/page-writer.js';
 import type { LogSegment } from '../../history/segment.js';
+import { zeroedWarnings } from '../../integrity/zeroed-evidence.js';
 import type { BaseState, LostRange } from '../sources.js';
-import { type BucketList, readBucketLists, recoverBuckets } from './bucket-lists.js';
-import { chooseTree, type Tree } from './choose-tree.js';
+import { recoverBuckets } from './bucket-lists.js';
+import type { Tree } from './choose-tree.js';
+import { type DamagedFile, filledItems } from './fill-holes.js';
+import { findFillSources, type OtherCopy } from './fill-sources.js';
+import type { TreeRecord } from './leaf-records.js';
 import { assumedTtlSeconds, Leases } from './leases.js';
 import { type Anchor, locateTree, type RevisionRange } from './locate-tree.js';
 import { LogEvidence } from './log-evidence.js';
-import { PageIndex } from './page-index.js';
 import { type KeyReview, reviewKeys } from './review-keys.js';
-import { type TreeRecord, treeItems } from './tree-records.js';
+import { scanFile } from './tree-records.js';
 import { writeDatabase } from './write-database.js';
 
-interface RepairJob {
+export interface RepairJob extends Pick<DamagedFile, 'name' | 'keepsZeros' | 'keepsUnlogged'> {
   readonly readAt: ReadAt;
+  readonly copies: readonly OtherCopy[];
   /** Streams the last part of the log that has no gap, or nothing. It is called more than once. */
   readonly readLog: () => AsyncIterable<LogSegment>;
   /** Writes to an empty file. A refusal writes nothing. */
@@ -25,23 +29,31 @@ interface RepairJob {
 export type TreeRepair =
   | {
       readonly kind: 'repaired';
-      /** If the log does not continue the tree, the index is outside the log. */
       readonly base: BaseState;
+      /** Whether the log continues the tree. */
+      readonly isReplayed: boolean;
+      readonly fills: readonly Fill[];
+      /** The names of the copies that are from another history. */
+      readonly contradicting: readonly string[];
       readonly lost: readonly LostRange[];
       readonly warnings: readonly string[];
     }
   | { readonly kind: 'refused'; readonly reason: string };
 
-interface DamagedFile {
-  readonly pages: PageIndex;
-  readonly tree: Tree;
-  /** The transaction from which the other buckets are taken. */
-  readonly list: BucketList | undefined;
-  /** No compaction has deleted a record that was current at this revision. */
-  readonly compacted: number;
+/** Consecutive records of the result that its own tree did not provide. */
+export interface Fill {
+  /** The names of the files that had them. */
+  readonly sources: Set<string>;
+  /** Whether they can include deleted keys or earlier values. */
+  readonly isUnverified: boolean;
+  readonly first: number;
+  last: number;
 }
 
+type Repaired = Extract<TreeRepair, { kind: 'repaired' }>;
+
 interface Position extends Anchor {
+  readonly isReplayed: boolean;
   readonly log: LogEvidence;
   readonly holes: readonly RevisionRange[];
   readonly warnings: readonly string[];
@@ -51,61 +63,61 @@ interface Position extends Anchor {
 const lostRangesMax = 20;
 
 /** Damage never throws, but errors from the job's functions are propagated. */
-export async function repairTree({ readAt, readLog, writeAt }: RepairJob): Promise<TreeRepair> {
-  const pages = await PageIndex.scan(readAt);
-  const lists = await readBucketLists(pages);
-  const log = await LogEvidence.read(readLog);
-  // The tree can be newer than every list.
-  const requested = log.compactions.filter((each) => each <= pages.highestRevision || lists.length === 0);
-  const compacted = [...lists.map((list) => list.compacted), ...requested].reduce(
-    (a, b) => Math.max(a, b),
-    0,
-  );
-  const tree = await chooseTree(pages, lists, compacted);
-  if (tree === undefined) return { kind: 'refused', reason: 'no page with keys is readable' };
-  const file = { pages, tree, list: lists[0], compacted };
+export async function repairTree(job: RepairJob): Promise<TreeRepair> {
+  const { name, keepsZeros, keepsUnlogged } = job;
+  const log = await LogEvidence.read(job.readLog);
+  const scanned = await scanFile(job.readAt, log);
+  if (scanned === undefined) return { kind: 'refused', reason: 'no page with keys is readable' };
+  const { sources, contradicting } = await findFillSources(name, scanned, job.copies, log);
+  const file = { ...scanned, name, keepsZeros, keepsUnlogged, sources };
   const position = await findPosition(file, log);
-  if (position === undefined) return { kind: 'refused', reason: 'no record can be matched to a raft entry' };
-  return rebuild(file, lists, position, writeAt);
+  if (position === undefined) return { kind: 'refused', reason: 'no record is readable' };
+  return { ...(await rebuild(file, position, job.writeAt)), contradicting };
 }
 
 async function findPosition(file: DamagedFile, log: LogEvidence): Promise<Position | undefined> {
-  const { pages, tree, list, compacted } = file;
+  const { pages, tree, compacted } = file;
+  const [list] = file.lists;
   // A log that ends before the database would contradict the newest records.
   const isLogBehind = list !== undefined && log.last > 0 && list.index > log.last;
   if (isLogBehind) return findPosition(file, new LogEvidence());
-  const extent = await locateTree(treeItems(pages, tree, log), log, compacted, list?.index);
+  const extent = await locateTree(filledItems(file, log), log, compacted, list?.index);
   const { anchor, newest, holes, endsInHole } = extent;
-  if (anchor !== undefined && anchor.revision >= compacted) return { ...anchor, log, holes, warnings: [] };
+  const replayed = { isReplayed: true, log, holes };
+  if (anchor !== undefined && anchor.revision >= compacted) return { ...anchor, ...replayed, warnings: [] };
 
-  const hasLaterPages = pages.highestRevision > Math.max(newest, compacted);
-  if (list !== undefined && tree.list === list && !endsInHole && !hasLaterPages) {
+  if (list !== undefined && tree.list === list && !endsInHole) {
+    const { index } = list;
     const warnings = ['the log does not confirm its newest records'];
-    return { index: list.index, revision: Math.max(newest, compacted), log, holes, warnings };
+    return {
+      index,
+      revision: Math.max(newest, compacted),
+      isReplayed: index >= log.start,
+      log,
+      holes,
+      warnings,
+    };
   }
   if (anchor !== undefined) {
     const warning = `the replay begins at the compacted revision ${anchor.revision}, so later writes may have had other results`;
-    return { ...anchor, log, holes, warnings: [warning] };
+    return { ...anchor, ...replayed, warnings: [warning] };
   }
 
-  // An index before the log prevents a replay across the gap.
-  const index = log.last === 0 ? (list?.index ?? 0) : log.start - 1;
-  if (index < 0 || newest === 1) return undefined;
+  if (newest === 1) return undefined;
+  const index = log.last === 0 ? (list?.index ?? 0) : Math.max(0, log.start - 1);
   const end = { first: newest + 1, last: Math.max(newest + 1, compacted, pages.highestRevision) };
   const warnings = [`its records end at revision ${newest}, and no log continues from there`];
-  return { index, revision: newest, log, holes: [...holes, end], warnings };
+  return { index, revision: newest, isReplayed: false, log, holes: [...holes, end], warnings };
 }
 
 async function rebuild(
   file: DamagedFile,
-  lists: readonly BucketList[],
   position: Position,
   writeAt: WriteAt,
-): Promise<TreeRepair> {
-  const { index, revision, log } = position;
-  const isReplayed = index >= log.start;
+): Promise<Omit<Repaired, 'contradicting'>> {
+  const { index, revision, log, isReplayed } = position;
   const lost = position.holes.filter(({ first }) => !isReplayed || first <= revision);
-  const { buckets, warnings } = await recoverBuckets(lists, log.after);
+  const { buckets, hasLeases, warnings } = await recoverBuckets(file.lists, log.after);
   // A log that cannot be applied still shows which keys have changed.
   const start = { revision, index: isReplayed ? index : log.last };
   const isUncertain = revision < file.compacted || (!isReplayed && log.last > 0);
@@ -114,6 +126,7 @@ async function rebuild(
   const review = await reviewKeys(recordsUpTo(file, position), {
     log,
     leases,
+    hasAllLeases: hasLeases && !isListOutdated(file, position),
     start,
     holes,
     mayHideChanges: mayHideChanges(file.tree, holes),
@@ -122,11 +135,16 @@ async function rebuild(
 
   // A watch must not read a history that has holes.
   const compacted = holes.length + review.outdated.size > 0 ? revision : file.compacted;
-  const content = { ...review, records: recordsUpTo(file, position), buckets, index, compacted };
+  const fills: Fill[] = [];
+  const zeroed: Pick<TreeRecord, 'key' | 'revision'>[] = [];
+  const records = recordsUpTo(file, position, ({ key, revision }) => zeroed.push({ key, revision }));
+  const content = { ...review, records: notingFills(records, fills), buckets, index, compacted };
   const orphans = await writeDatabase(new PageWriter(file.pages.file.meta.pageBytes, writeAt), content);
   return {
     kind: 'repaired',
     base: { kind: 'repaired', index, term: 0, revision },
+    isReplayed,
+    fills,
     lost: lost.slice(0, lostRangesMax).map(({ first, last }, at) => ({
       unit: 'revisions',
       first,
@@ -135,6 +153,7 @@ async function rebuild(
     warnings: [
       ...position.warnings,
       ...describeDoubts(file, position, lost),
+      ...zeroedWarnings(zeroed.filter((record) => record.revision <= revision)),
       ...describeReview(review),
       ...orphans,
       ...warnings,
@@ -142,12 +161,43 @@ async function rebuild(
   };
 }
 
-async function* recordsUpTo({ pages, tree }: DamagedFile, end: Position): AsyncGenerator<TreeRecord[]> {
-  for await (const items of treeItems(pages, tree, end.log)) {
+async function* recordsUpTo(
+  file: DamagedFile,
+  end: Position,
+  onZeros?: (record: TreeRecord) => void,
+): AsyncGenerator<TreeRecord[]> {
+  for await (const items of filledItems(file, end.log, onZeros)) {
     const records = items.filter((item) => item.kind !== 'hole');
     yield records.filter(({ revision }) => revision <= end.revision);
     if (records.some(({ revision }) => revision > end.revision)) return;
   }
+}
+
+async function* notingFills(
+  leaves: AsyncIterable<TreeRecord[]>,
+  fills: Fill[],
+): AsyncGenerator<TreeRecord[]> {
+  let current: Fill | undefined;
+  for await (const records of leaves) {
+    for (const { source, revision, isUnverified = false } of records) {
+      if (source === undefined) {
+        current = undefined;
+        continue;
+      }
+      if (current?.isUnverified !== isUnverified) {
+        current = { sources: new Set(), isUnverified, first: revision, last: revision };
+        fills.push(current);
+      }
+      current.sources.add(source);
+      current.last = revision;
+    }
+    yield records;
+  }
+}
+
+/** Whether entries that the log does not show lie between the list of buckets and the position. */
+function isListOutdated({ lists: [list] }: DamagedFile, { index, log }: Position): boolean {
+  return list === undefined || list.index < Math.min(index, log.after);
 }
 
 /** A finished compaction leaves at most one record of each key. */
@@ -157,15 +207,18 @@ function mayHideChanges({ list }: Tree, holes: readonly RevisionRange[]): boolea
 }
 
 function* describeDoubts(
-  { tree, list }: DamagedFile,
-  { index, log }: Position,
+  file: DamagedFile,
+  position: Position,
   lost: readonly RevisionRange[],
 ): Generator<string> {
-  if (mayHideChanges(tree, lost))
+  const { isReplayed, log } = position;
+  const [list] = file.lists;
+  if (file.keepsUnlogged) yield 'it has writes that the log lacks, so its values are not confirmed';
+  if (mayHideChanges(file.tree, lost))
     yield 'a key that was changed or deleted in a lost revision may have its earlier value';
   if (list === undefined) return;
-  const missesChanges = index < log.start && log.accessChanges.some((each) => each > list.index);
-  if (missesChanges || list.index < Math.min(index, log.after))
+  const missesChanges = !isReplayed && log.accessChanges.some((each) => each > list.index);
+  if (missesChanges || isListOutdated(file, position))
     yield `its users, roles and authentication setting are those of raft entry ${list.index}`;
 }
 

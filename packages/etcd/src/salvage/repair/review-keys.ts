@@ -3,10 +3,10 @@
  * would become current again. Such a key is left out, because a missing key is better than a wrong one.
  */
 
+import type { TreeRecord } from './leaf-records.js';
 import type { Leases } from './leases.js';
 import type { Anchor, RevisionRange } from './locate-tree.js';
 import { digestOf, type LogEvidence, type LoggedWrite } from './log-evidence.js';
-import type { TreeRecord } from './tree-records.js';
 
 export interface KeyReview {
   readonly outdated: ReadonlySet<string>;
@@ -22,6 +22,8 @@ export interface KeyReview {
 interface ReviewContext {
   readonly log: LogEvidence;
   readonly leases: Leases;
+  /** Whether a lease that `leases` lacks is known to have expired. */
+  readonly hasAllLeases: boolean;
   readonly start: Anchor;
   /** The revisions whose records may be missing, in ascending order. */
   readonly holes: readonly RevisionRange[];
@@ -30,6 +32,7 @@ interface ReviewContext {
 }
 
 interface NewestRecord extends Pick<TreeRecord, 'revision' | 'lease'> {
+  readonly isUnverified: boolean;
   /** Undefined for a deletion. */
   readonly digest: number | undefined;
 }
@@ -62,19 +65,29 @@ async function newestRecords(
   const { log, leases, holes } = context;
   const newest = new Map<string, NewestRecord>();
   for await (const leaf of records)
-    for (const { kind, key, value, revision, lease } of leaf) {
+    for (const { kind, key, value, revision, lease, isUnverified = false } of leaf) {
       const lacksLease = lease !== 0n && !leases.has(lease);
       const mayBeDeleted = kind === 'put' && holes.length > 0 && lastRangeDeletion(key, context) > 0;
       if (log.writes.has(key) || lacksLease || mayBeDeleted)
-        newest.set(key, { revision, lease, digest: kind === 'put' ? digestOf(key, value) : undefined });
+        newest.set(key, {
+          revision,
+          lease,
+          isUnverified,
+          digest: kind === 'put' ? digestOf(key, value) : undefined,
+        });
       else newest.delete(key);
     }
   return newest;
 }
 
-function isOutdated(key: string, { revision, lease, digest }: NewestRecord, context: ReviewContext): boolean {
+function isOutdated(
+  key: string,
+  { revision, lease, isUnverified, digest }: NewestRecord,
+  context: ReviewContext,
+): boolean {
   const { log, leases, start, holes } = context;
   if (digest === undefined) return false;
+  if (isUnverified && context.hasAllLeases && lease !== 0n && !leases.has(lease)) return true;
   const writes = (log.writes.get(key) ?? []).filter(({ index }) => index <= start.index);
   if (leases.isRevoked(lease) || writes.some(({ expects }) => expects === revision)) return true;
   // The remaining signs can also come from a rejected write, so they count only before a hole.
@@ -84,10 +97,8 @@ function isOutdated(key: string, { revision, lease, digest }: NewestRecord, cont
   if (lastRangeDeletion(key, context) > written) return true;
   if (!context.mayHideChanges)
     return writes.some(({ index, isUnconditional }) => index > written && isUnconditional);
-  // A write that expects an earlier revision has failed. So has a creation, unless a deletion precedes the log.
-  return writes.some(
-    ({ index, expects, isCreation }) => index > written && expects === 0 && !(isCreation && written > 0),
-  );
+  // A write that expects an earlier revision has failed. Most likely, so has a creation that follows no deletion.
+  return writes.some(({ index, expects, isCreation }) => index > written && expects === 0 && !isCreation);
 }
 
 /** Returns the lost revision that the key had at the start of the replay, or 0. */

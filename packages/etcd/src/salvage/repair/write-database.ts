@@ -4,8 +4,8 @@ import type { PageWriter } from '../../edit/page-writer.js';
 import { RecordCheck } from '../../integrity/record-check.js';
 import { encodeMessage } from '../../protobuf.js';
 import type { Bucket } from './bucket-lists.js';
+import { revisionKeyBytes, type TreeRecord } from './leaf-records.js';
 import type { KeyReview } from './review-keys.js';
-import { revisionKeyBytes, type TreeRecord } from './tree-records.js';
 
 interface RepairedContent extends KeyReview {
   readonly records: AsyncIterable<readonly TreeRecord[]>;
