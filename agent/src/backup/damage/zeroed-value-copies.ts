@@ -1,34 +1,19 @@
 /** Compares values that have a zeroed block with their copies in snapshots and on the members. */
 import {
-  BoltError,
   type EtcdAdmin,
   EtcdError,
   keyAfter,
-  MalformedDataError,
-  matchRecords,
   ProtobufMessage,
-  type RecordMatch,
   type ZeroedRecord,
   zeroedValueDigest,
 } from '@etcd-agent/etcd';
-import { FileError, type Files, ignoreErrors, trackGarbageBytes } from '@etcd-agent/platform';
+import { type Files, ignoreErrors, trackGarbageBytes } from '@etcd-agent/platform';
 import type { HealAssessment } from '../../heal/assessment.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { independentMembers } from '../../member/data/independence.js';
-import { justBefore, type ZeroedValue } from '../../member/data/zeroed-values.js';
+import { justBefore, matchInFile, type ZeroedValue } from '../../member/data/zeroed-values.js';
 
 const currentRevision = 0;
-
-/** Returns an empty list if the file is unreadable. */
-export async function matchInFile(
-  files: Files,
-  path: string,
-  records: readonly ZeroedRecord[],
-): Promise<RecordMatch[]> {
-  if (records.length === 0) return [];
-  const matches = matchRecords((offset, length) => files.readRange(path, offset, length), records);
-  return (await matches.catch(ignoreErrors(FileError, BoltError, MalformedDataError))) ?? [];
-}
 
 /** Finds the last snapshot without the value. `snapshots` are in creation order. */
 export async function compareWithSnapshots(

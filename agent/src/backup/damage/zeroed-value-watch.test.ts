@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { boltFile, encodeMessage, zeroedRecordId, zeroedValueDigest } from '@etcd-agent/etcd';
 import { expect, test } from 'vitest';
 import { ZeroedValues } from '../../member/data/zeroed-values.js';
+import { withZeroWarnings } from '../history/host-sources.js';
 import { Snapshots } from '../snapshots/snapshots.js';
 import { snapshotDiskItems } from '../space/inventory.js';
 import { planDiskCleanup } from '../space/plan/plan-disk.js';
@@ -103,4 +104,14 @@ test('on a full disk, the last snapshot without the zeros gives way after the ot
   const items = await snapshotDiskItems(store, stored, 1_000, node.nowMs);
   const needs = { etcdBytes: 1e9, archiveBytes: 0, snapshotBytes: 0, isSnapshotStarting: false };
   expect(planDiskCleanup(0, items, needs).remove).toEqual([items[0], items[2], items[1]]);
+});
+
+test.each([
+  ['open', [0, 1]],
+  ['confirmed', [0, 0]],
+])('a recovery doubts only the snapshots that have an unconfirmed value (%s)', async (state, counts) => {
+  const { node, store, stored } = await setUp('value', zeroedTail);
+  const bases = stored.map(({ name }) => ({ name, warnings: [] }));
+  const checked = await withZeroWarnings(node.host, store, bases as never, [{ ...record, state }] as never);
+  expect(checked.map(({ warnings }) => warnings.length)).toEqual(counts);
 });

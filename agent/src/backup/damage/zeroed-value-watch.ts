@@ -6,12 +6,12 @@ import type { AgentHost } from '../../host/agent-host.js';
 import { Loop } from '../../host/loop.js';
 import { Mutex } from '../../host/mutex.js';
 import { walPathOf } from '../../member/data/wal-links.js';
-import { isUnsettled, type ZeroedValue } from '../../member/data/zeroed-values.js';
+import { isUnsettled, matchInFile, type ZeroedValue } from '../../member/data/zeroed-values.js';
 import type { KeyHistory } from '../history/key-history.js';
 import { lastTakenBy } from '../snapshots/retention/snapshot-order.js';
 import type { SnapshotHistory } from '../snapshots/snapshot-history.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
-import { compareWithMembers, compareWithSnapshots, matchInFile } from './zeroed-value-copies.js';
+import { compareWithMembers, compareWithSnapshots } from './zeroed-value-copies.js';
 
 const pollMs = 5_000;
 /** Each round reads the unsettled values from etcd, so the interval grows with their number. */

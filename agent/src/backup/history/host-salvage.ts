@@ -1,6 +1,12 @@
 /** Handles this host's part of a salvage. It only reads the member's files, so etcd may be running. */
 
-import { effectiveQuota, parseEtcdVersion, replayBlocker, type salvage } from '@etcd-agent/etcd';
+import {
+  effectiveQuota,
+  parseEtcdVersion,
+  replayBlocker,
+  type salvage,
+  zeroedRecordId,
+} from '@etcd-agent/etcd';
 import { FileError } from '@etcd-agent/platform';
 import {
   type AgentMethods,
@@ -18,7 +24,7 @@ import { walPathOf } from '../../member/data/wal-links.js';
 import type { SnapshotHistory } from '../snapshots/snapshot-history.js';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
-import { findDataDirectories, surveySnapshots } from './host-sources.js';
+import { findDataDirectories, surveySnapshots, withZeroWarnings } from './host-sources.js';
 import { replayName } from './kept-replays.js';
 import type { KeyHistory } from './key-history.js';
 import { clusterIdOfHistory } from './salvage/survey-host.js';
@@ -46,6 +52,9 @@ export class HostSalvage {
     const job = {
       ...request,
       ...(await findDataDirectories(host, spec, request.history)),
+      confirmedZeros: (await healer.zeroed.list())
+        .filter(({ state }) => state === 'confirmed')
+        .map(zeroedRecordId),
       owner: spec.node,
       logDir: store.logDir,
       applied: own && { index: Number(own.raftAppliedIndex), term: Number(own.raftTerm) },
@@ -63,9 +72,10 @@ export class HostSalvage {
     });
     if (current.logs.some(({ kind, damage }) => kind === 'archive' && damage.length > 0))
       keyHistory.onFailure();
+    const bases = await withZeroWarnings(host, store, stored.bases, await healer.zeroed.list());
     const version = parseEtcdVersion((await host.installedEtcd()) ?? spec.etcd.version);
     return {
-      current: { ...current, bases: stored.bases, knownIndex: Math.max(current.knownIndex, ...remembered) },
+      current: { ...current, bases, knownIndex: Math.max(current.knownIndex, ...remembered) },
       quarantined,
       dataDir: job.dataDir,
       canReplay: version !== undefined && replayBlocker(version) === undefined,

@@ -1,10 +1,11 @@
 /** Uses the agent's records to tell which of this host's snapshots and data directories belong to a history. */
 
-import type { salvage } from '@etcd-agent/etcd';
+import { type salvage, zeroedWarnings } from '@etcd-agent/etcd';
 import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import { describeDefect, historyIdOf, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { classifyDataDir } from '../../member/data/data-dir.js';
+import { matchInFile, type ZeroedValue } from '../../member/data/zeroed-values.js';
 import { findQuarantines } from '../disk-report/disk-report.js';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import { listBaseSnapshots } from './base-snapshots.js';
@@ -86,4 +87,21 @@ export async function surveySnapshots(
     });
   }
   return { bases, problems };
+}
+
+/** A snapshot's checksum also covers the damage that its member already had. */
+export async function withZeroWarnings(
+  { files }: Pick<AgentHost, 'files'>,
+  store: SnapshotStore,
+  bases: readonly salvage.SalvageBase[],
+  known: readonly ZeroedValue[],
+): Promise<salvage.SalvageBase[]> {
+  const unconfirmed = known.filter(({ state }) => state !== 'confirmed');
+  const checked: salvage.SalvageBase[] = [];
+  for (const base of bases) {
+    const matches = await matchInFile(files, store.pathOf(base), unconfirmed);
+    const contained = unconfirmed.filter((_, at) => matches[at] === 'same');
+    checked.push({ ...base, warnings: [...base.warnings, ...zeroedWarnings(contained)] });
+  }
+  return checked;
 }

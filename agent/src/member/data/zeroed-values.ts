@@ -3,8 +3,16 @@
  * value and the defragmentation that hides one. backup/damage/zeroed-value-watch.ts settles them.
  */
 import { join } from 'node:path';
-import { limitZeroed, type ZeroedRecord, zeroedRecordId } from '@etcd-agent/etcd';
-import { FileError, ignoreErrors } from '@etcd-agent/platform';
+import {
+  BoltError,
+  limitZeroed,
+  MalformedDataError,
+  matchRecords,
+  type RecordMatch,
+  type ZeroedRecord,
+  zeroedRecordId,
+} from '@etcd-agent/etcd';
+import { FileError, type Files, ignoreErrors } from '@etcd-agent/platform';
 import { instantSchema, zeroedRecordSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import type { AgentHost } from '../../host/agent-host.js';
@@ -93,4 +101,15 @@ export function isUnsettled({ state, isCurrent }: ZeroedValue): boolean {
 /** The names in the bucket have whole seconds. */
 export function justBefore(at: string): string {
   return new Date(Date.parse(at) - 1_000).toISOString();
+}
+
+/** Returns an empty list if the file is unreadable. */
+export async function matchInFile(
+  files: Files,
+  path: string,
+  records: readonly ZeroedRecord[],
+): Promise<RecordMatch[]> {
+  if (records.length === 0) return [];
+  const matches = matchRecords((offset, length) => files.readRange(path, offset, length), records);
+  return (await matches.catch(ignoreErrors(FileError, BoltError, MalformedDataError))) ?? [];
 }

@@ -69,7 +69,7 @@ export const backupCommands = {
       verify: flagOption('--verify', 'verify the snapshot with a test restore'),
       dataDirs: listOption(
         '--data-dir <dir>',
-        "salvage a stopped etcd's data or WAL directory; repeat it for each member",
+        "salvage a stopped etcd's data directory, WAL directory or database file; repeat it for each member",
         { conflicts: ['from', 'verify'] },
       ),
       base: requiresFlag(

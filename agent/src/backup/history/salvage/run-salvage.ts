@@ -26,12 +26,18 @@ export interface SalvageJob {
   readonly directory: string;
   /** Undefined if etcd cannot replay. The plan must then have no entries after its base. */
   readonly replay: Omit<ReplayOptions, 'directory'> | undefined;
+  /** Whether to use a base of unknown history that the log neither confirms nor contradicts. */
+  readonly allowsUnconfirmed?: boolean;
 }
 
 export interface SalvageResult extends salvage.SalvageOutcome {
   /** A standard snapshot. */
   readonly path: string;
   readonly digest: SnapshotDigestResult;
+  /** Whether the base is known to be of the log's history. */
+  readonly isConfirmed: boolean;
+  /** Whether a database that cannot overrule the base contradicts the result. */
+  readonly isDisputed: boolean;
 }
 
 /** The base and the log are not of one history, or that cannot be shown. Another plan may still work. */
@@ -43,41 +49,36 @@ const copyChunkBytes = 1024 ** 2;
 export async function runSalvage(job: SalvageJob): Promise<SalvageResult> {
   const { plan, target } = job;
   const segments = job.segments[Symbol.asyncIterator]();
-  const { path, revision } = await applyLog(job, segments).finally(() => segments.return?.());
-  const witness = await withFileReader(path, (readAt) =>
-    salvage.contradictingWitness(readAt, revision, reliableWitnesses(plan)),
-  );
+  const replayed = await applyLog(job, segments).finally(() => segments.return?.());
+  const { path, revision, isConfirmed } = replayed;
+  const contradicting = (witnesses: salvage.SalvagePlan['witnesses']) =>
+    withFileReader(path, (readAt) => salvage.contradictingWitness(readAt, revision, witnesses));
+  // A record that a repaired tree lacks changes the version of its key.
+  const witnesses = plan.base.kind === 'repaired' ? [] : plan.witnesses;
+  // If etcd started on a damaged database, it renumbered the later writes. A snapshot and that member's WAL have checksums.
+  const overruled = plan.base.kind === 'snapshot' && isConfirmed ? plan.pieces.at(-1)?.owner : undefined;
+  const witness = await contradicting(witnesses.filter(({ owner }) => owner !== overruled));
   if (witness !== undefined)
     throw new HistoryMismatchError(
       `the database of ${witness.owner} has other data at revision ${witness.revision} than ${plan.base.name} and the log produce`,
     );
-  return { path, revision, isAtTarget: target !== 'end', digest: await convertToSnapshot(path) };
-}
-
-function reliableWitnesses({
-  base,
-  pieces,
-  witnesses,
-}: salvage.SalvagePlan): salvage.SalvagePlan['witnesses'] {
-  // A record that a repaired tree lacks changes the version of its key.
-  if (base.kind === 'repaired') return [];
-  // If etcd started on a damaged database, it renumbered the later writes. A snapshot and that member's WAL have checksums.
-  return witnesses.filter(({ owner }) => base.kind !== 'snapshot' || owner !== pieces.at(-1)?.owner);
+  const isDisputed = (await contradicting(witnesses)) !== undefined;
+  return { ...replayed, isDisputed, isAtTarget: target !== 'end', digest: await convertToSnapshot(path) };
 }
 
 async function applyLog(
   job: SalvageJob,
   segments: AsyncIterator<LogSegment>,
-): Promise<{ readonly path: string; readonly revision: number }> {
+): Promise<Pick<SalvageResult, 'path' | 'revision' | 'isConfirmed'>> {
   const { plan, replay, target, directory } = job;
   const { base } = plan;
   const { before, crossing } = await readLookback(segments, base.index);
   const file = await prepareBase(job);
-  const index = await replayStart(base, file, before);
+  const { index, isConfirmed } = await replayStart(job, file, before);
   if (replay === undefined) {
     if (plan.lastIndex > base.index || (target !== 'end' && target.revision !== base.revision))
       throw new Error(`the log after revision ${base.revision} cannot be applied without a replay`);
-    return { path: file, revision: base.revision };
+    return { path: file, revision: base.revision, isConfirmed };
   }
 
   async function* log(): AsyncGenerator<LogSegment> {
@@ -92,12 +93,13 @@ async function applyLog(
       throw new Error(`the log ends at raft entry ${lastIndex} instead of ${plan.lastIndex}`);
   }
   const checksum = base.kind === 'snapshot' ? 'right' : 'none';
-  return replayLog(
+  const replayed = await replayLog(
     { ...replay, directory: join(directory, 'replay') },
     { file, index, checksum },
     log(),
     target,
   );
+  return { ...replayed, isConfirmed };
 }
 
 /** Returns the last entries up to `index`, and the first segment that continues beyond it. */
@@ -121,22 +123,23 @@ async function readLookback(
 
 /** Returns the index after which to replay. Throws HistoryMismatchError unless the log continues the base. */
 async function replayStart(
-  base: salvage.SalvageBase,
+  { plan: { base }, allowsUnconfirmed = false }: SalvageJob,
   file: string,
   before: readonly LogEntry[],
-): Promise<number> {
+): Promise<{ readonly index: number; readonly isConfirmed: boolean }> {
   const isMemberFile = base.kind === 'database' || base.kind === 'previousTransaction';
-  if (base.isOfHistory && !isMemberFile) return base.index;
+  if (base.isOfHistory && !isMemberFile) return { index: base.index, isConfirmed: true };
   const { verdict, repeatAfter } = await withFileReader(file, (readAt) => salvage.matchBase(readAt, before));
   if (verdict === 'differs')
     throw new HistoryMismatchError(
       `${base.name} is from another history: the log did not write its newest records`,
     );
-  if (verdict === 'unknown' && !base.isOfHistory)
+  const isConfirmed = verdict === 'matches' || base.isOfHistory;
+  if (!isConfirmed && !allowsUnconfirmed)
     throw new HistoryMismatchError(
       `${base.name} may be from another history: its newest records are not in the log`,
     );
-  return isMemberFile ? (repeatAfter ?? base.index) : base.index;
+  return { index: isMemberFile ? (repeatAfter ?? base.index) : base.index, isConfirmed };
 }
 
 /** Without a replay, the returned file becomes the result, so it is always a copy then. */

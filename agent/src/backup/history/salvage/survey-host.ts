@@ -9,6 +9,8 @@ import {
   readBackend,
   type SegmentName,
   salvage,
+  zeroedRecordId,
+  zeroedWarnings,
 } from '@etcd-agent/etcd';
 import { FileError, ignoreErrors, linuxFiles, withFileReader } from '@etcd-agent/platform';
 import { databasePath } from '../../../member/data/read-database.js';
@@ -22,6 +24,7 @@ import {
   readSegments,
   segmentPath,
 } from '../archive/layout.js';
+import { loggedValues } from '../logged-values.js';
 
 export interface SurveyJob {
   readonly owner: string;
@@ -35,6 +38,8 @@ export interface SurveyJob {
   readonly isRecorded: boolean;
   /** The applied index and the current term of a running member. */
   readonly applied: salvage.LogPosition | undefined;
+  /** The IDs of the values whose blocks of zeros a client is known to have written. */
+  readonly confirmedZeros: readonly string[];
   readonly quarantines: readonly { readonly path: string; readonly warnings: readonly string[] }[];
 }
 
@@ -92,7 +97,7 @@ async function surveyDirectory(
   }
   const database =
     hasDatabase && job.withDatabases
-      ? await withFileReader(file, salvage.surveyDatabase).catch(noteIn(problems))
+      ? await surveyDatabase(job, file, walDir).catch(noteIn(problems))
       : undefined;
   return {
     logs: wal === undefined ? [] : [{ ...wal, owner, name: walDir }],
@@ -103,8 +108,18 @@ async function surveyDirectory(
 }
 
 async function surveyWalDirectory(walDir: string): Promise<salvage.LogSurvey | undefined> {
-  if ((await listDirectory(walDir, linuxFiles)).length === 0) return undefined;
-  return (await salvage.surveyWal(walFiles(walDir))).survey;
+  const names = await listDirectory(walDir, linuxFiles);
+  if (names.length === 0) return undefined;
+  return (await salvage.surveyWal(walFiles(walDir), names.filter(salvage.isBrokenSegment))).survey;
+}
+
+async function surveyDatabase(job: SurveyJob, file: string, walDir: string): Promise<salvage.DatabaseSurvey> {
+  const { zeroed, ...survey } = await withFileReader(file, salvage.surveyDatabase);
+  const records = zeroed.filter((record) => !job.confirmedZeros.includes(zeroedRecordId(record)));
+  if (records.length === 0) return survey;
+  const logged = new Set(await loggedValues({ ...job, records, walDir }));
+  const unconfirmed = records.filter((record) => !logged.has(zeroedRecordId(record)));
+  return { ...survey, warnings: [...survey.warnings, ...zeroedWarnings(unconfirmed)] };
 }
 
 async function isOfHistory(

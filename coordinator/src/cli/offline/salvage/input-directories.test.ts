@@ -38,21 +38,25 @@ beforeEach(() => {
   return () => rmSync(root, { recursive: true });
 });
 
-test.each(['data', 'data/member', 'data alias data', 'data/member/snap disk2', 'disk2 wiped data'])(
-  'the directories "%s" yield each file once',
-  async (typed) => {
-    const found = await findInputDirectories(typed.split(' ').map(at));
-    expect(found.flatMap((each) => [...each.databases, ...each.walFiles])).toEqual(
-      [...databases, segment].map(at),
-    );
-    expect(found[0]?.snapIndex).toBe(32);
-  },
-);
+test.each([
+  'data',
+  'data/member',
+  'data alias data',
+  'data/member/snap disk2',
+  'data/member/snap/db data',
+  'disk2 wiped data',
+])('the directories "%s" yield each file once', async (typed) => {
+  const found = await findInputDirectories(typed.split(' ').map(at));
+  expect(found.flatMap((each) => [...each.databases, ...each.walFiles])).toEqual(
+    [...databases, segment].map(at),
+  );
+  expect(found[0]?.snapIndex).toBe(32);
+});
 
 test.each([
   ['wiped', 'no etcd database or WAL'],
   ['missing', 'is not a directory'],
-  ['data/member/snap/db', 'is not a directory'],
+  [segment, 'is not a directory'],
 ])('%s is no input', async (path, message) => {
   await expect(findInputDirectories([at(path)])).rejects.toThrow(message);
 });

@@ -8,6 +8,7 @@ import { linuxFiles, missingAsUndefined } from '@etcd-agent/platform';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import { Failure } from '../../../base/failure.js';
 import { statIfExists } from '../../../operations/backup/snapshots/stat-if-exists.js';
+import { refusePackedFile } from '../packed-file.js';
 
 /** All paths of directories are free of symlinks. */
 export interface InputDirectory {
@@ -71,12 +72,7 @@ export async function whileUnused<T>(inputs: readonly InputDirectory[], read: ()
 
 async function findInputDirectory(typed: string): Promise<InputDirectory> {
   const path = await realDirectory(typed);
-  if (path === undefined)
-    throw new Failure({
-      exit: 'usage',
-      what: `${typed} is not a directory`,
-      next: "pass etcd's data directory to --data-dir, and a snapshot file to --base",
-    });
+  if (path === undefined) return findDatabaseFile(typed);
   const member = (await realDirectory(join(path, 'member'))) ?? path;
   const wal = (await realDirectory(join(member, 'wal'))) ?? member;
   const snap = (await realDirectory(join(member, 'snap'))) ?? member;
@@ -97,6 +93,19 @@ async function findInputDirectory(typed: string): Promise<InputDirectory> {
     databases,
     snapIndex: Math.max(0, ...snapIndexes.map((hex) => Number.parseInt(hex, 16))),
   };
+}
+
+/** A damaged database can have any content, so only a name that etcd gives to its other files rules it out. */
+async function findDatabaseFile(typed: string): Promise<InputDirectory> {
+  if ((await statIfExists(typed))?.isFile() !== true || /[0-9a-f]{16}\.(wal|snap)(\.broken)?$/.test(typed))
+    throw new Failure({
+      exit: 'usage',
+      what: `${typed} is not a directory or a database file`,
+      next: "pass etcd's data directory to --data-dir",
+    });
+  await refusePackedFile(typed);
+  const path = await realpath(typed);
+  return { path, roots: [], isEmpty: false, walFiles: [], databases: [path], snapIndex: 0 };
 }
 
 async function realDirectory(path: string): Promise<string | undefined> {

@@ -1,5 +1,6 @@
 /** Runs one salvage plan on this machine, and distinguishes a rejected base from a failure that any plan would have. */
 
+import { randomUUID } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { loadOfflineCore, type RestoreTool, type SalvageResult } from '@etcd-agent/agent';
@@ -15,6 +16,7 @@ import type { Scratch } from '../scratch-directory.js';
 import { lackOfSpace, requireSpace } from './output-file.js';
 import type { Findings } from './plan/findings.js';
 import { describeBase } from './plan/source-report.js';
+import { countKeys } from './result-keys.js';
 
 export interface LocalSalvage extends Pick<CommandContext, 'progress' | 'terminal'> {
   readonly findings: Findings;
@@ -26,7 +28,7 @@ export interface LocalSalvage extends Pick<CommandContext, 'progress' | 'termina
 }
 
 type Attempt =
-  | { readonly kind: 'salvaged'; readonly result: SalvageResult }
+  | { readonly kind: 'salvaged'; readonly result: SalvageResult; readonly keys: number }
   | { readonly kind: 'mismatch' | 'rejected'; readonly reason: string }
   | { readonly kind: 'endsEarly'; readonly revision: number };
 
@@ -68,14 +70,18 @@ export async function runPlan(
         segments: withProgress(readLog(findings, plan.pieces), plan, report),
         target: until === undefined ? 'end' : { revision: until, index: 0 },
         directory,
+        allowsUnconfirmed: plan.base.name === findings.snapshot?.name,
         replay: replay && { ...etcdDefaults, ...replay, memberName, reserveBytes: walFileBytes },
       }),
     );
-    return { kind: 'salvaged', result };
+    const keys = await progress.phase('Counting the keys', () => countKeys(result.path));
+    const path = join(scratch.directory, `${randomUUID()}.db`);
+    await linuxFiles.move(result.path, path);
+    return { kind: 'salvaged', result: { ...result, path }, keys };
   } catch (error) {
-    const attempt = await classify(error, scratch);
+    return await classify(error, scratch);
+  } finally {
     await linuxFiles.removeTree(directory);
-    return attempt;
   }
 }
 

@@ -1,9 +1,9 @@
 /** `coordinator snapshot save --data-dir`: builds a snapshot from the files of any stopped etcd. It uses no state directory. */
 
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { RestoreTool } from '@etcd-agent/agent';
 import { type EtcdVersion, readBackend, readStoredAuth, replayBlocker } from '@etcd-agent/etcd';
-import { withFileReader } from '@etcd-agent/platform';
+import { linuxFiles, withFileReader } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import type { CliOptions } from '../../definitions/index.js';
@@ -12,6 +12,7 @@ import { withScratchDirectory } from '../scratch-directory.js';
 import { findInputDirectories, whileUnused } from './input-directories.js';
 import { publishOutput, resolveOutput } from './output-file.js';
 import { dataVersion, sourcesOf } from './plan/findings.js';
+import { listUnverifiedKeys } from './result-keys.js';
 import { salvageView } from './salvage-view.js';
 import { surveyInputs } from './survey-inputs.js';
 import { tryPlans } from './try-plans.js';
@@ -36,13 +37,21 @@ export async function salvageHandler(
       const job = { findings, sources, request, scratch, program, progress, terminal };
       return { findings, program, ...(await tryPlans(job)) };
     });
-    const { path } = salvaged.result;
+    const { path, digest } = salvaged.result;
     const { alarms } = await withFileReader(path, readBackend);
     const auth = await withFileReader(path, readStoredAuth);
+    const list = join(scratch.directory, 'unverified-keys');
+    const { fills = [] } = salvaged;
+    const unverified = await listUnverifiedKeys(path, fills, list, progress);
+    // The checksum keeps the list of an earlier run from blocking this one.
+    const listFile =
+      unverified.count > unverified.keys.length ? `${file}.${digest.sha256.slice(0, 8)}.keys` : null;
+    if (listFile !== null && !(await linuxFiles.exists(listFile))) await publishOutput(list, listFile);
     await publishOutput(path, file);
     return salvageView({
       ...salvaged,
       file,
+      unverified: { ...unverified, file: listFile },
       authEnabled: auth.enabled,
       alarms: [...new Set(alarms.map(({ type }) => type))],
     });

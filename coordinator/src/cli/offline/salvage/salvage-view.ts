@@ -10,12 +10,14 @@ import type { CommandView } from '../../../base/view.js';
 import { renderTable } from '../../output/table.js';
 import { dataVersion, type Findings } from './plan/findings.js';
 import { describeBase } from './plan/source-report.js';
+import type { UnverifiedKeys } from './result-keys.js';
 import type { Salvaged } from './try-plans.js';
 
 interface SavedSalvage extends Salvaged {
   readonly file: string;
   readonly findings: Findings;
   readonly program: RestoreTool | undefined;
+  readonly unverified: UnverifiedKeys & { readonly file: string | null };
   readonly authEnabled: boolean;
   readonly alarms: readonly string[];
 }
@@ -26,27 +28,24 @@ const revisionBump = 1_000_000_000;
 export function salvageView(saved: SavedSalvage): CommandView {
   const grade = salvage.gradeSalvage(saved.plan, saved.result);
   const isIncomplete = grade.grade === 'incomplete';
+  const recommended = saved.backup?.advantage === undefined ? saved.file : saved.backup.path;
   return {
     document: documentOf(saved, grade),
     table: textOf(saved, grade),
     exit: isIncomplete ? 'degraded' : 'ok',
     notes: [
       ...warningsOf(saved, isIncomplete).map((warning) => `warning: ${warning}`),
-      ...(isIncomplete
-        ? [
-            "Another member's directory or a separate WAL directory (--data-dir), or a snapshot (--base), may have the missing data.",
-          ]
-        : []),
-      nextStep(`${restoreCommand(saved)}   # add each member's --name and --initial-* options`),
+      ...(isIncomplete ? [otherSourcesAdvice(saved)] : []),
+      nextStep(`${restoreCommand(recommended, saved)}   # add each member's --name and --initial-* options`),
       nextStep(
-        `${coordinator()} restore ${shellQuote(saved.file)}   # instead, if etcd-agent manages the cluster`,
+        `${coordinator()} restore ${shellQuote(recommended)}   # instead, if etcd-agent manages the cluster`,
       ),
     ],
   };
 }
 
 function documentOf(saved: SavedSalvage, grade: salvage.SalvageGrade): CommandView['document'] {
-  const { plan, result } = saved;
+  const { plan, result, backup } = saved;
   const { base } = plan;
   return {
     kind: 'SalvagedSnapshot',
@@ -54,6 +53,17 @@ function documentOf(saved: SavedSalvage, grade: salvage.SalvageGrade): CommandVi
     bytes: result.digest.bytes,
     sha256: result.digest.sha256,
     revision: String(result.revision),
+    keys: saved.keys,
+    unverified: saved.unverified,
+    backup:
+      backup === undefined
+        ? null
+        : {
+            path: backup.path,
+            revision: String(backup.revision),
+            keys: backup.keys,
+            isBetter: backup.advantage !== undefined,
+          },
     lastIndex: result.isAtTarget ? null : String(plan.lastIndex),
     uncommitted: result.isAtTarget ? null : plan.uncommitted,
     ...grade,
@@ -76,10 +86,8 @@ function documentOf(saved: SavedSalvage, grade: salvage.SalvageGrade): CommandVi
   };
 }
 
-function textOf(
-  { file, plan, result, sources, program, authEnabled }: SavedSalvage,
-  grade: salvage.SalvageGrade,
-): string {
+function textOf(saved: SavedSalvage, grade: salvage.SalvageGrade): string {
+  const { file, plan, result, keys, backup, sources, program, authEnabled } = saved;
   const rows = sources.map(({ path, kind, used, contents }) => [path, kind, used ? 'yes' : 'no', contents]);
   const replayed =
     program !== undefined && plan.lastIndex > plan.base.index
@@ -89,16 +97,64 @@ function textOf(
     [renderTable(['SOURCE', 'KIND', 'USED', 'CONTENTS'], rows)],
     sources.flatMap(({ path, problems }) => problems.map((problem) => `${path}: ${problem}`)),
     [
-      `Saved ${file}: revision ${result.revision}, ${formatBytes(result.digest.bytes)}, authentication ${authEnabled ? 'enabled' : 'disabled'}.`,
+      `Saved ${file}: revision ${result.revision}, ${describeKeys(keys)}, ${formatBytes(result.digest.bytes)}, authentication ${authEnabled ? 'enabled' : 'disabled'}.`,
+      ...(backup === undefined
+        ? []
+        : [`Backup ${backup.path}: revision ${backup.revision}, ${describeKeys(backup.keys)}.`]),
       `Built from ${describeBase(plan.base)}${replayed}.`,
+      ...describeRecovered(saved),
       grade.summary,
       ...grade.caveats.map((caveat) => `  ${caveat}`),
     ],
+    describeUnverified(saved),
+    describeBetterBackup(saved),
   ];
   return paragraphs
     .filter((lines) => lines.length > 0)
     .map((lines) => lines.join('\n'))
     .join('\n\n');
+}
+
+function describeKeys(count: number): string {
+  return `${count} ${count === 1 ? 'key' : 'keys'}`;
+}
+
+function describeRecovered({ fills = [] }: SavedSalvage): string[] {
+  const names = sourcesOf(fills.filter(({ isUnverified }) => !isUnverified));
+  return names.length === 0 ? [] : [`Damaged records were recovered from ${names.join(', ')}.`];
+}
+
+function describeUnverified({ fills = [], plan, unverified: { count, keys, file } }: SavedSalvage): string[] {
+  if (count === 0) return [];
+  const names = sourcesOf(fills.filter(({ isUnverified }) => isUnverified)).map((name) =>
+    name === plan.base.name ? `the detached pages of ${name}` : name,
+  );
+  return [
+    `The lost revisions were filled with ${describeKeys(count)} from ${names.join(', ')}.`,
+    'Check these keys, because each may have been deleted or changed later:',
+    ...keys.map((key) => `  ${key}`),
+    ...(file === null ? [] : [`  and ${count - keys.length} more; ${file} lists them all`]),
+  ];
+}
+
+function sourcesOf(fills: readonly salvage.Fill[]): string[] {
+  return [...new Set(fills.flatMap(({ sources }) => [...sources]))];
+}
+
+function describeBetterBackup({ backup, keys, result }: SavedSalvage): string[] {
+  if (backup?.advantage === undefined) return [];
+  if (backup.advantage === 'isNewer')
+    return [
+      `The backup is the better choice if it is from this cluster: the result has no revision after the backup's.`,
+    ];
+  return [
+    `The backup is the better choice, unless clients deleted about ${describeKeys(backup.keys - keys)} after it was taken. It lacks the last ${result.revision - backup.revision} revisions.`,
+  ];
+}
+
+function otherSourcesAdvice({ backup }: SavedSalvage): string {
+  const snapshot = backup === undefined ? 'a snapshot' : 'a newer snapshot';
+  return `Another member's directory or a separate WAL directory (--data-dir), or ${snapshot} (--base), may have the missing data.`;
 }
 
 function warningsOf({ alarms, findings, program }: SavedSalvage, isIncomplete: boolean): string[] {
@@ -119,7 +175,7 @@ function warningsOf({ alarms, findings, program }: SavedSalvage, isIncomplete: b
   return warnings;
 }
 
-function restoreCommand({ file, findings, program }: SavedSalvage): string {
+function restoreCommand(file: string, { findings, program }: SavedSalvage): string {
   const restore = `snapshot restore ${shellQuote(file)} --data-dir restored.etcd`;
   if (program === undefined) {
     const version = dataVersion(findings);

@@ -21,7 +21,8 @@ import { copyReadablePages, ifBadSector, skippingBadSectors } from './bad-sector
 import type { InputDirectory } from './input-directories.js';
 import { requireSpace } from './output-file.js';
 import type { Findings, FoundDatabase, FoundWal } from './plan/findings.js';
-import { otherBaseAdvice } from './plan/refusals.js';
+import { damagedBaseAdvice } from './plan/refusals.js';
+import { settleZeros } from './settle-zeros.js';
 
 export async function surveyInputs(
   directories: readonly InputDirectory[],
@@ -50,7 +51,7 @@ export async function surveyInputs(
       ),
     );
   }
-  return { directories, wals, databases, snapshot };
+  return settleZeros({ directories, wals, databases, snapshot });
 }
 
 async function surveyWal(source: salvage.SourceName, segments: readonly string[]): Promise<FoundWal> {
@@ -66,7 +67,8 @@ async function surveyWal(source: salvage.SourceName, segments: readonly string[]
     const metadata = readWalMetadata(await files.read(segment, 0, walHeadBytes));
     if (metadata.kind === 'ok') memberId = metadata.nodeId;
   }
-  return { ...source, ...(await salvage.surveyWal(files)), memberId };
+  const broken = (await linuxFiles.list(source.name)).filter(salvage.isBrokenSegment);
+  return { ...source, ...(await salvage.surveyWal(files, broken)), memberId };
 }
 
 async function surveyDatabase(source: salvage.SourceName, scratchDirectory: string): Promise<FoundDatabase> {
@@ -85,14 +87,14 @@ async function surveySnapshot(file: string, report: PhaseReporter): Promise<Foun
   await refusePackedFile(file);
   const { path, seal } = await checkSnapshotFile(file).catch((error: unknown) => {
     // The usual advice requires a managed cluster.
-    throw error instanceof Failure ? new Failure({ ...error.parts, next: otherBaseAdvice }) : error;
+    throw error instanceof Failure ? new Failure({ ...error.parts, next: damagedBaseAdvice }) : error;
   });
   const found = await surveyFile({ owner: path, name: path }, path);
   if (found.base === null || found.damage !== null)
     throw new Failure({
       exit: 'refused',
       what: `${path} cannot be the base: ${found.damage}`,
-      next: otherBaseAdvice,
+      next: damagedBaseAdvice,
     });
   return { ...found, base: { ...found.base, kind: seal === 'right' ? 'snapshot' : 'database' } };
 }

@@ -24,6 +24,7 @@ function salvage(more: Partial<LocalSalvage> = {}, logs: object[] = [], snapshot
     file: join(directory, name),
     base: { kind: 'database', index: 10 + at, term: 2, revision: 10 + at },
     warnings: [],
+    zeroed: [],
     memberIds: [],
     newest: null,
     damage: null,
@@ -35,7 +36,7 @@ function salvage(more: Partial<LocalSalvage> = {}, logs: object[] = [], snapshot
       databases,
       directories: [],
       wals: [],
-      snapshot: snapshot && { ...databases[0], ...snapshot },
+      snapshot: snapshot && { ...databases[0], ...snapshot, base: snapshot },
     },
     sources: { databases, logs, bases: snapshot ? [snapshot] : [], knownIndex: 0 },
     request: { entries: 'none' },
@@ -113,9 +114,15 @@ function snapshotAt(index: number, term: number): object {
 it.each([
   ['the logs have forked', [walOfTerm(2), walOfTerm(3)], undefined, 'different histories'],
   ['the base contradicts the log', [walOfTerm(2)], snapshotAt(12, 3), 'does not match the history'],
-  ['the base is newer than the result', [], snapshotAt(12, 2), 'lead only to entry 11'],
 ])('refuses if %s', async (_, logs, snapshot, message) => {
   await expect(salvage({}, logs, snapshot)).rejects.toThrow(message);
+});
+
+it('recommends a base that is newer than the result, which is then incomplete', async () => {
+  expect(await salvage({}, [], snapshotAt(12, 2))).toMatchObject({
+    backup: { advantage: 'isNewer' },
+    plan: { base: { name: 'newer', warnings: ['base has the later revision 12'] } },
+  });
 });
 
 it('ignores a base outside the log that is not newer than the result', async () => {

@@ -1,17 +1,18 @@
-/** Tries the plans of a salvage, best first, until one yields a snapshot. */
+/** Tries the plans of a salvage, best first, until one yields a snapshot that no later plan can improve on. */
 
-import type { SalvageResult } from '@etcd-agent/agent';
 import { salvage } from '@etcd-agent/etcd';
-import { type Candidate, fallsShort, furthestFirst, withoutLog } from './plan/candidates.js';
+import { linuxFiles, withFileReader } from '@etcd-agent/platform';
+import { type Candidate, fallsShort, rankCandidates, withoutLog } from './plan/candidates.js';
 import { allDatabases } from './plan/findings.js';
+import { foreignBase, forkedLogs, nothingUsable, targetTooEarly, targetTooLate } from './plan/refusals.js';
 import {
-  baseBeyondResult,
-  foreignBase,
-  forkedLogs,
-  nothingUsable,
-  targetTooEarly,
-  targetTooLate,
-} from './plan/refusals.js';
+  type Backup,
+  backupAdvantage,
+  type CountedResult,
+  deservesComparison,
+  isBetter,
+  withWarning,
+} from './plan/results.js';
 import {
   describeBase,
   rejectionTexts,
@@ -20,15 +21,17 @@ import {
   type SourceReport,
 } from './plan/source-report.js';
 import { repairBases } from './repair-bases.js';
+import { countKeys } from './result-keys.js';
 import { type LocalSalvage, readLog, runPlan } from './run-plan.js';
 
-export interface Salvaged {
-  readonly plan: salvage.SalvagePlan;
-  readonly result: SalvageResult;
+export interface Salvaged extends CountedResult {
+  readonly backup: Backup | undefined;
   readonly sources: readonly SourceReport[];
 }
 
 type Decision = Extract<salvage.SalvageDecision, { kind: 'plans' }>;
+
+const unconfirmed = 'the log has none of its writes, so it is not confirmed to be from this cluster';
 
 export async function tryPlans(job: LocalSalvage): Promise<Salvaged> {
   const { findings, request, terminal } = job;
@@ -45,21 +48,31 @@ export async function tryPlans(job: LocalSalvage): Promise<Salvaged> {
     text: rejectionTexts[reason],
   }));
   let reached: { readonly index: number; readonly revision: number } | undefined;
-  for await (const { plan, file } of candidates(job, decision, problems)) {
+  let best: CountedResult | undefined;
+  for await (const candidate of candidates(job, decision, problems, () => best !== undefined)) {
+    const { plan, file } = candidate;
     if (reached !== undefined && plan.lastIndex <= reached.index) continue;
-    if (unused?.reason === 'outsideLog' && unused.base.index > plan.lastIndex)
-      throw baseBeyondResult(unused.base, plan.lastIndex);
     const attempt = await runPlan(job, plan, file);
-    if (attempt.kind === 'salvaged')
-      return { plan, result: attempt.result, sources: reportSources(findings, problems, plan) };
+    if (attempt.kind === 'salvaged') {
+      const counted = await withDoubts(
+        job,
+        { ...candidate, result: attempt.result, keys: attempt.keys },
+        problems,
+      );
+      best = await keepBetter(counted, best, problems);
+      if (deservesComparison(counted)) continue;
+      break;
+    }
     if (attempt.kind === 'endsEarly') {
       reached = { index: plan.lastIndex, revision: attempt.revision };
       continue;
     }
-    if (attempt.kind === 'mismatch' && isSnapshot(plan)) throw foreignBase(attempt.reason);
+    if (attempt.kind === 'mismatch' && isSnapshot(plan) && best === undefined)
+      throw foreignBase(attempt.reason);
     terminal.show(`warning: cannot use ${describeBase(plan.base)}: ${attempt.reason}`);
     problems.push({ name: plan.base.name, text: attempt.reason, failedReplay: true });
   }
+  if (best !== undefined) return compareWithBackup(job, best, problems);
 
   const until = request.untilRevision;
   const later = decision.rejected
@@ -67,11 +80,69 @@ export async function tryPlans(job: LocalSalvage): Promise<Salvaged> {
     .map(({ base }) => base.revision);
   if (until !== undefined && reached !== undefined) throw targetTooLate(until, reached.revision);
   if (until !== undefined && later.length > 0) throw targetTooEarly(until, Math.min(...later));
-  throw nothingUsable(
-    reportSources(findings, problems),
-    findings.snapshot !== undefined,
-    job.program !== undefined,
+  throw nothingUsable(reportSources(findings, problems), findings, job.program !== undefined);
+}
+
+/** Once etcd has started on a stale page, its tree can look sound, and only the detached pages show that there was more. */
+async function withDoubts(
+  { progress }: LocalSalvage,
+  counted: CountedResult,
+  problems: SourceProblem[],
+): Promise<CountedResult> {
+  const { plan, file, result } = counted;
+  const { kind, owner, name } = plan.base;
+  if (!result.isConfirmed) return withWarning(counted, unconfirmed);
+  if (kind !== 'database' || file === undefined || result.isAtTarget) return counted;
+  const later = await progress.phase(`Checking the free pages of ${name}`, () =>
+    withFileReader(file, (readAt) => salvage.newestReadableRecord(readAt, result.revision)),
   );
+  if (later === undefined) return counted;
+  problems.push({ name, text: `a detached page has revision ${later.revision}`, hasLaterPages: true });
+  return { ...counted, plan: { ...plan, witnesses: [...plan.witnesses, { ...later, owner, name }] } };
+}
+
+/** Deletes the file of the other result. */
+async function keepBetter(
+  later: CountedResult,
+  best: CountedResult | undefined,
+  problems: SourceProblem[],
+): Promise<CountedResult> {
+  if (best === undefined) return later;
+  const [kept, { plan, result, keys }] = isBetter(later, best) ? [later, best] : [best, later];
+  const outcome = `revision ${result.revision} with ${keys} keys`;
+  problems.push({
+    name: plan.base.name,
+    text: result.isConfirmed
+      ? `starting from ${describeBase(plan.base)} led to ${outcome}, which is no better`
+      : unconfirmed,
+  });
+  await linuxFiles.remove(result.path);
+  return kept;
+}
+
+async function compareWithBackup(
+  { findings, progress }: LocalSalvage,
+  best: CountedResult,
+  problems: readonly SourceProblem[],
+): Promise<Salvaged> {
+  const { plan, fills = [] } = best;
+  const used = [
+    ...[plan.base, ...plan.pieces].map(({ name }) => name),
+    ...fills.flatMap((fill) => [...fill.sources]),
+  ];
+  const sources = reportSources(findings, problems, used);
+  const { snapshot } = findings;
+  if (snapshot === undefined || snapshot.base === null) return { ...best, sources, backup: undefined };
+  const {
+    name: path,
+    base: { revision },
+  } = snapshot;
+  const keys = await progress.phase(`Counting the keys of ${path}`, () => countKeys(snapshot.file));
+  const isUnusable = problems.some((each) => each.name === path && (each.isForeign || each.failedReplay));
+  const advantage = isUnusable ? undefined : backupAdvantage(best, { path, revision, keys });
+  const isBehind = advantage !== undefined && revision > best.result.revision;
+  const graded = isBehind ? withWarning(best, `${path} has the later revision ${revision}`) : best;
+  return { ...graded, sources, backup: { path, revision, keys, advantage } };
 }
 
 /** A repair is slow and its result is never exact, so it runs only after every better plan has failed. */
@@ -79,6 +150,7 @@ async function* candidates(
   job: LocalSalvage,
   { plans, tail }: Decision,
   problems: SourceProblem[],
+  hasResult: () => boolean,
 ): AsyncGenerator<Candidate> {
   const short: Candidate[] = [];
   // Without a replay, an empty base would stay empty.
@@ -88,7 +160,14 @@ async function* candidates(
     if (fallsShort(plan, job.request)) short.push({ plan, file });
     else yield { plan, file };
   }
-  yield* [...short, ...(await repairBases(job, tail, problems))].sort(furthestFirst);
+  const repaired: Candidate[] = [];
+  for await (const candidate of repairBases(job, tail, problems)) {
+    if (fallsShort(candidate.plan, job.request)) repaired.push(candidate);
+    else yield candidate;
+  }
+  yield* rankCandidates(short, repaired);
+  // If every replay ends too early, the log may be what is wrong: --force-new-cluster drops entries that were applied.
+  if (tail.length > 0 && hasResult()) yield* repairBases(job, tail, problems, { keepsUnlogged: true });
   if (job.request.untilRevision === undefined) yield* withoutLog(job.findings);
 }
 

@@ -8,6 +8,8 @@ export interface Candidate {
   readonly plan: salvage.SalvagePlan;
   /** Undefined for an empty base. */
   readonly file: string | undefined;
+  /** Set for a repaired tree. */
+  readonly fills?: readonly salvage.Fill[];
 }
 
 /** Whether a repaired tree might do better. Only a replay shows whether a shorter log reaches a requested revision. */
@@ -17,19 +19,23 @@ export function fallsShort(
 ): boolean {
   // A previous transaction can lack its newest records without a trace, whereas a repair checks them against the log.
   if (base.warnings.length > 0 || base.kind === 'previousTransaction') return true;
-  return untilRevision === undefined && lost.some(({ last }) => last !== null);
+  return lost.some(
+    ({ unit, last }) => unit === 'revisions' || (untilRevision === undefined && last !== null),
+  );
 }
 
 /** Returns the reason if the repair cannot be used. */
 export function repairedPlan(
-  repair: salvage.TreeRepair,
+  repair: Extract<salvage.TreeRepair, { kind: 'repaired' }>,
   source: Pick<salvage.SalvageBase, 'owner' | 'name' | 'isOfHistory'>,
   sources: salvage.SalvageSources,
   request: salvage.SalvageRequest,
 ): salvage.SalvagePlan | string {
-  if (repair.kind === 'refused') return `it cannot be repaired: ${repair.reason}`;
   const base = { ...repair.base, ...source, warnings: repair.warnings };
-  const decision = salvage.planSalvage({ ...sources, bases: [base] }, request);
+  const decision = salvage.planSalvage(
+    { ...sources, bases: [base] },
+    repair.isReplayed ? request : { ...request, entries: 'none' },
+  );
   if (decision.kind === 'forked') return rejectionTexts.otherHistory;
   const plan = decision.plans.find((each) => each.base.kind === 'repaired');
   if (plan !== undefined) return { ...plan, lost: [...repair.lost, ...plan.lost] };
@@ -37,12 +43,28 @@ export function repairedPlan(
   return `after a repair, ${rejectionTexts[rejection?.reason ?? 'otherHistory']}`;
 }
 
-export function furthestFirst({ plan: a }: Candidate, { plan: b }: Candidate): number {
+/** A database with a warning does not know what it lacks, so it goes after its repair if that has filled a hole. */
+export function rankCandidates(
+  unrepaired: readonly Candidate[],
+  repaired: readonly Candidate[],
+): Candidate[] {
+  const isImproved = ({ plan: { base, lastIndex } }: Candidate): boolean =>
+    base.warnings.length > 0 &&
+    repaired.some(
+      ({ plan, fills = [] }) =>
+        plan.base.name === base.name && plan.lastIndex >= lastIndex && fills.length > 0,
+    );
+  const first = [...unrepaired.filter((each) => !isImproved(each)), ...repaired];
+  return [...first.sort(furthestFirst), ...unrepaired.filter(isImproved)];
+}
+
+function furthestFirst({ plan: a }: Candidate, { plan: b }: Candidate): number {
   return (
     b.lastIndex - a.lastIndex ||
     Number(hasDoubts(a)) - Number(hasDoubts(b)) ||
     lostRevisions(a) - lostRevisions(b) ||
-    Number(a.base.kind === 'previousTransaction') - Number(b.base.kind === 'previousTransaction')
+    Number(a.base.kind === 'previousTransaction') - Number(b.base.kind === 'previousTransaction') ||
+    a.base.warnings.length - b.base.warnings.length
   );
 }
 

@@ -23,7 +23,7 @@ function wal(owner: string, memberId: string, clusterId = 'c1'): FoundWal {
 function database(owner: string, memberIds: string[], clusterVersion = '3.5.0'): FoundDatabase {
   const name = `${owner}/db`;
   const base = { kind: 'database', index: 20, term: 2, revision: 7 } as const;
-  const survey = { base, damage: null, warnings: [], newest: null, clusterVersion };
+  const survey = { base, damage: null, warnings: [], zeroed: [], newest: null, clusterVersion };
   return { ...survey, owner, name, file: name, bytes: 1, unreadableBytes: 0, memberIds, appliedIndex: 20 };
 }
 

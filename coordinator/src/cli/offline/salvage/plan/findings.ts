@@ -9,7 +9,7 @@ export interface FoundWal extends salvage.SurveyedWal, salvage.SourceName {
   readonly memberId: string | undefined;
 }
 
-export interface FoundDatabase extends salvage.DatabaseSurvey, salvage.SourceName {
+export interface FoundDatabase extends salvage.SurveyedDatabase, salvage.SourceName {
   /** The file to read, which is a copy if the original has bad sectors. */
   readonly file: string;
   readonly bytes: number;
@@ -61,8 +61,17 @@ export function allDatabases({ databases, snapshot }: Findings): readonly FoundD
 export function isOfCluster({ owner, memberIds }: FoundDatabase, { wals, databases }: Findings): boolean {
   const readable = wals.filter(({ survey }) => survey.runs.length > 0);
   // Without a log, `refuseMixedClusters` has compared the databases with each other.
-  if (readable.length === 0) return memberIds.length > 0 || databases.every((each) => each.owner === owner);
+  if (readable.length === 0)
+    return (
+      memberIds.length > 0 || databases.every((each) => each.owner === owner || each.memberIds.length === 0)
+    );
   return readable.some((wal) => wal.owner === owner || memberIds.some((id) => id === wal.memberId));
+}
+
+/** Only the WAL next to a database shows which member wrote it. */
+export function areIndependent(left: FoundDatabase, right: FoundDatabase, { wals }: Findings): boolean {
+  const [ours, theirs] = [left, right].map(({ owner }) => wals.find((wal) => wal.owner === owner)?.memberId);
+  return ours !== undefined && theirs !== undefined && ours !== theirs;
 }
 
 /** Returns the newest cluster version in the inputs. A cluster has version 3.0 until its members agree on one. */

@@ -3,9 +3,11 @@
 import type { salvage } from '@etcd-agent/etcd';
 import { rerunCommandWithOption } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
+import type { Findings } from './findings.js';
 import type { SourceReport } from './source-report.js';
 
-export const otherBaseAdvice = 'pass another snapshot of this cluster to --base, or omit --base';
+const otherBaseAdvice = 'pass another snapshot of this cluster to --base, or omit --base';
+export const damagedBaseAdvice = `${otherBaseAdvice}\nto salvage a damaged file, pass it to --data-dir`;
 
 export function forkedLogs(index: number, between: readonly salvage.SourceName[]): Failure {
   return new Failure({
@@ -22,16 +24,7 @@ export function foreignBase(cause: string): Failure {
     exit: 'refused',
     what: 'the snapshot of --base does not match the history of the data directories',
     cause,
-    next: `${otherBaseAdvice}; a snapshot from before a restore cannot be used`,
-  });
-}
-
-export function baseBeyondResult(base: salvage.SalvageBase, lastIndex: number): Failure {
-  return new Failure({
-    exit: 'refused',
-    what: `${base.name} is at raft entry ${base.index}, but the data directories lead only to entry ${lastIndex}`,
-    cause: 'the snapshot is newer than the readable log, or is from another history',
-    next: `if it is newer, restore it as it is\notherwise, ${otherBaseAdvice}`,
+    next: otherBaseAdvice,
   });
 }
 
@@ -53,20 +46,24 @@ export function targetTooLate(until: number, newest: number): Failure {
 
 export function nothingUsable(
   sources: readonly SourceReport[],
-  hasSnapshot: boolean,
+  findings: Findings,
   canReplay: boolean,
 ): Failure {
-  const snapshotAdvice = hasSnapshot
-    ? 'pass a newer snapshot to --base, or restore this one as it is, without the later writes'
-    : 'add a snapshot that was taken after the last restore, with --base FILE';
   return new Failure({
     exit: 'failed',
     what: 'nothing can be salvaged: there is no usable database or snapshot that the log continues',
     where: sources.map(({ path, contents, problems }) => `${path}: ${[contents, ...problems].join('; ')}`),
     next: [
       'add the directory of another member with --data-dir DIR',
-      `or ${snapshotAdvice}`,
+      `or ${snapshotAdvice(findings)}`,
       ...(canReplay ? [] : ['or pass etcd 3.4 to --etcd, because etcd 3.3 cannot replay the log']),
     ].join('\n'),
   });
+}
+
+function snapshotAdvice({ wals, snapshot }: Findings): string {
+  if (wals.every(({ survey }) => survey.runs.length === 0))
+    return `restore ${snapshot?.name ?? 'your newest snapshot'} as it is, because no log has the later writes`;
+  if (snapshot === undefined) return 'add a snapshot that was taken after the last restore, with --base FILE';
+  return 'pass a newer snapshot to --base, or restore this one as it is, without the later writes';
 }

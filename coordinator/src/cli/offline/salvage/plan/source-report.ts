@@ -23,6 +23,10 @@ export interface SourceProblem {
   readonly text: string;
   /** Set if a replay rejected it, which reveals damage that the survey cannot see. */
   readonly failedReplay?: true;
+  /** Set if its tree is sound, but other pages have later revisions than its replay reached. */
+  readonly hasLaterPages?: true;
+  /** Set if its records contradict those of a repaired database. */
+  readonly isForeign?: true;
 }
 
 export const rejectionTexts = {
@@ -34,9 +38,8 @@ export const rejectionTexts = {
 export function reportSources(
   findings: Findings,
   problems: readonly SourceProblem[],
-  plan?: salvage.SalvagePlan,
+  used: readonly string[] = [],
 ): SourceReport[] {
-  const used = plan === undefined ? [] : [plan.base, ...plan.pieces];
   const report = (
     path: string,
     kind: SourceReport['kind'],
@@ -46,8 +49,8 @@ export function reportSources(
     path,
     kind,
     contents,
-    problems: [...damage, ...problems.filter(({ name }) => name === path).map(({ text }) => text)],
-    used: used.some(({ name }) => name === path),
+    problems: [...damage, ...new Set(problems.filter(({ name }) => name === path).map(({ text }) => text))],
+    used: used.includes(path),
   });
   return [
     ...allDatabases(findings).map((each) =>

@@ -1,0 +1,56 @@
+/** Compares the results of several plans with each other, and the chosen one with the backup. */
+
+import type { SalvageResult } from '@etcd-agent/agent';
+import { salvage } from '@etcd-agent/etcd';
+import type { Candidate } from './candidates.js';
+
+export interface CountedResult extends Candidate {
+  readonly result: SalvageResult;
+  readonly keys: number;
+}
+
+export interface Backup {
+  readonly path: string;
+  readonly revision: number;
+  readonly keys: number;
+  /** Why the operator should restore it instead of the result. */
+  readonly advantage: 'isNewer' | 'hasMoreKeys' | undefined;
+}
+
+/** Clients delete keys too, so a result with slightly fewer keys than the backup is still preferable. */
+const keptShareMin = 0.9;
+
+/** Whether the replay showed a flaw that the ranking of the plans could not foresee. */
+export function deservesComparison({ plan, result }: CountedResult): boolean {
+  const endsEarly = !result.isAtTarget && plan.witnesses.some(({ revision }) => revision > result.revision);
+  return endsEarly || result.isDisputed || !result.isConfirmed;
+}
+
+/** Whether the result of a later plan should replace the one so far. */
+export function isBetter(later: CountedResult, best: CountedResult): boolean {
+  const gain = later.result.revision - best.result.revision;
+  if (!isIncomplete(later)) return gain > 0 || isIncomplete(best);
+  // A lost key counts as much as a lost revision.
+  return gain > 0 && gain + later.keys - best.keys > 0;
+}
+
+export function withWarning(counted: CountedResult, warning: string): CountedResult {
+  const { base } = counted.plan;
+  return { ...counted, plan: { ...counted.plan, base: { ...base, warnings: [...base.warnings, warning] } } };
+}
+
+export function backupAdvantage(
+  counted: CountedResult,
+  backup: Omit<Backup, 'advantage'>,
+): Backup['advantage'] {
+  const { plan, result, keys } = counted;
+  if (plan.base.name === backup.path) return undefined;
+  if (backup.revision > result.revision) return result.isAtTarget ? undefined : 'isNewer';
+  if (!salvage.gradeSalvage(plan, result).lost.some(({ unit }) => unit === 'revisions')) return undefined;
+  if (backup.revision === result.revision) return 'isNewer';
+  return keys < keptShareMin * backup.keys ? 'hasMoreKeys' : undefined;
+}
+
+function isIncomplete({ plan, result }: CountedResult): boolean {
+  return salvage.gradeSalvage(plan, result).grade === 'incomplete';
+}
