@@ -264,6 +264,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/s3-upload.test.ts': 55,
   'test/integration/status-conditions.test.ts': 20,
   'test/integration/salvage-directories.test.ts': 35,
+  'test/integration/salvage-gaps.test.ts': 60,
   'test/integration/salvage-sample.test.ts': 50,
   'test/integration/saturated.test.ts': 80,
   'test/integration/scenarios.test.ts': 90,

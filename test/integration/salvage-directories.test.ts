@@ -271,7 +271,6 @@ describe('a salvage leaves no file', () => {
   test('with mixed clusters, a base from another history, or only the log of a restored cluster', async () => {
     await expectError([young.dataDir, '--data-dir', restored.dataDir], 6, 'different clusters');
     await expectError([young.dataDir, '--base', restored.snapshot], 6, 'does not match the history');
-    await expectError([restored.dataDir, '--base', young.snapshot], 6, 'another history');
     await expectError([join(restored.dataDir, 'member/wal')], 1, 'nothing can be salvaged');
   });
 

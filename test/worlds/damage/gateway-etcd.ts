@@ -14,11 +14,13 @@ export class GatewayEtcd {
   private child: ChildProcess | undefined;
   private prefix = 'v3';
   log = '';
+  /** Further environment variables for the next start. */
+  settings: Readonly<Record<string, string>> = {};
 
   private constructor(
     readonly dataDir: string,
     readonly clientURL: string,
-    private readonly peerURL: string,
+    readonly peerURL: string,
   ) {}
 
   static async create(dataDir: string): Promise<GatewayEtcd> {
@@ -52,6 +54,7 @@ export class GatewayEtcd {
       ETCD_SNAPSHOT_COUNT: '200',
       // A compaction then takes several transactions, as it does on a large database.
       [`ETCD_${version < '3.6' ? 'EXPERIMENTAL_' : ''}COMPACTION_BATCH_LIMIT`]: '100',
+      ...this.settings,
     };
     this.log = '';
     this.child = spawn(etcd, [], { env, stdio: ['ignore', 'ignore', 'pipe'] });
