@@ -44,14 +44,15 @@ export async function diskReport(node: string, host: AgentHost, healer: Healer):
     host.heal.read(),
   ]);
   const runs = service.kind === 'active' || service.kind === 'activating';
-  const etcd = spec !== undefined && runs ? await queryEtcd(host, spec) : ({ kind: 'notRunning' } as const);
+  const etcd =
+    spec !== undefined && runs ? await queryEtcd(host, spec, healer) : ({ kind: 'notRunning' } as const);
   const responds = etcd.kind === 'answers';
   const [data, quarantines] = await Promise.all([
     spec === undefined
       ? ({ kind: 'none', why: 'this agent has no data directory configured yet' } as const)
       : readData(host, spec, responds),
     spec === undefined ? [] : findQuarantines(host, spec),
-    responds ? observeTwice(healer) : undefined,
+    responds ? confirmLastRead(healer) : undefined,
   ]);
   const paused = memory.pause !== undefined && Date.parse(memory.pause.until) > host.clock.now().getTime();
   return {
@@ -70,15 +71,15 @@ export async function diskReport(node: string, host: AgentHost, healer: Healer):
 }
 
 /**
- * Polls the cluster twice so that the report includes the latest successful linearizable read. The agent records a read
- * only after two later polls have confirmed the member's raft index (see served-reads.ts).
+ * Polls the cluster so that the report includes the latest successful linearizable read. The agent records a read
+ * only after two later polls have confirmed the member's raft index (see served-reads.ts). Without a quorum,
+ * each poll waits for its timeout.
  */
-async function observeTwice(healer: Healer): Promise<void> {
-  await healer.assess();
-  await healer.assess();
+async function confirmLastRead(healer: Healer): Promise<void> {
+  for (let polls = 0; polls < 2 && healer.served.hasUnconfirmedRead(); polls++) await healer.assess();
 }
 
-async function queryEtcd(host: AgentHost, spec: MemberSpec): Promise<DiskReport['etcd']> {
+async function queryEtcd(host: AgentHost, spec: MemberSpec, healer: Healer): Promise<DiskReport['etcd']> {
   const credentials = await clientCredentials(host);
   if (credentials === undefined) return { kind: 'silent', why: 'this node has no etcd certificate' };
   const endpoint = await localEndpoint(host, spec);
@@ -91,12 +92,15 @@ async function queryEtcd(host: AgentHost, spec: MemberSpec): Promise<DiskReport[
     );
     const [status, members] = await Promise.all([admin.status(), admin.memberList({ linearizable: false })]);
     const { raftAppliedIndex, raftIndex } = status;
+    // The read could outlast an election, but not an outage that the healing loop has already observed.
+    const isQuorumLost =
+      status.leader === 'none' && healer.lastAssessment()?.observed.cluster.kind === 'unknown';
     return {
       kind: 'answers',
       version: status.version,
       clusterId: status.clusterId,
       memberId: status.memberId,
-      healthy: await read,
+      healthy: !isQuorumLost && (await read),
       isLearner: status.isLearner,
       revision: status.revision,
       appliedIndex: raftAppliedIndex === '0' ? raftIndex : raftAppliedIndex,

@@ -7,7 +7,7 @@
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { BoltError, lastTransaction } from '@etcd-agent/etcd';
+import { BoltError, lastTransaction, type SnapshotDigestResult } from '@etcd-agent/etcd';
 import { PartialFile } from '@etcd-agent/platform';
 import { Fault, type StoredSnapshot } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
@@ -35,12 +35,13 @@ export async function copyDatabase(
     if (tries > 0) await clock.sleep(retryMs);
     const growing = await PartialFile.begin(join(store.uploadDir, 'database.part'));
     try {
-      if (!(await copyOneTransaction(host, path, growing))) continue;
+      const digest = await copyOneTransaction(host, path, growing);
+      if (digest === undefined) continue;
       await growing.sync();
       // Validate every page before relying on the copy.
       const verdict = await host.database.check(growing.part);
       if (verdict.kind === 'damaged') throw new BoltError(verdict.reason);
-      const { sha256 } = await store.verify(growing.part);
+      const { sha256 } = digest;
       const known = await store.find(sha256);
       if (known !== undefined) return known;
       const name = `database-${sha256.slice(0, 12)}.snapshot.db`;
@@ -48,6 +49,7 @@ export async function copyDatabase(
         growing.part,
         { name, at: clock.now().toISOString(), origin: 'received' },
         sha256,
+        digest,
       );
     } catch (error) {
       if (!(error instanceof BoltError)) throw error;
@@ -67,20 +69,25 @@ export async function copyDatabase(
   );
 }
 
+/** Returns the digest of the copy, or undefined if the database changed meanwhile. */
 async function copyOneTransaction(
   { files }: Pick<AgentHost, 'files'>,
   path: string,
   growing: PartialFile,
-): Promise<boolean> {
+): Promise<SnapshotDigestResult | undefined> {
   const readAt = (offset: number, length: number) => files.readRange(path, offset, length);
   const before = await lastTransaction(readAt);
-  const checksum = createHash('sha256');
-  for (let offset = 0; ; offset += chunkBytes) {
-    const chunk = await readAt(offset, chunkBytes);
-    checksum.update(chunk);
+  const hash = createHash('sha256');
+  let bytes = 0;
+  for (;;) {
+    const chunk = await readAt(bytes, chunkBytes);
+    hash.update(chunk);
     await growing.append(chunk);
+    bytes += chunk.length;
     if (chunk.length < chunkBytes) break;
   }
-  await growing.append(checksum.digest());
-  return before === (await lastTransaction(readAt));
+  const checksum = hash.copy().digest();
+  await growing.append(checksum);
+  if (before !== (await lastTransaction(readAt))) return undefined;
+  return { bytes: bytes + checksum.length, sha256: hash.update(checksum).digest('hex'), seal: 'right' };
 }

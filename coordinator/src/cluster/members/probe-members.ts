@@ -69,6 +69,8 @@ export type MemberClientFactory = (
 const connectMember: MemberClientFactory = (connection) =>
   etcdNetwork.connectReader(connection, openGrpcClient);
 
+type Endpoint = Pick<NodeAddress, 'name' | 'clientURL' | 'formerClientURL'>;
+
 interface ProbeOptions {
   readonly probeWrites?: boolean;
   readonly connect?: MemberClientFactory | undefined;
@@ -77,21 +79,12 @@ interface ProbeOptions {
 }
 
 export async function probeCluster(
-  endpoints: readonly Pick<NodeAddress, 'name' | 'clientURL' | 'formerClientURL'>[],
+  endpoints: readonly Endpoint[],
   credentials: AdminCredentials,
   deadlineMs = endpointMsMax,
   { probeWrites = false, connect = connectMember, watchesCommits = true }: ProbeOptions = {},
 ): Promise<ClusterView> {
-  const clientOf = (name: string, endpoint: string, ms: number) => ({
-    name,
-    admin: connect({ endpoint, ...credentials, deadlineMs: ms }),
-  });
-  const clients = endpoints.flatMap(({ name, clientURL, formerClientURL = clientURL }) => [
-    clientOf(name, clientURL, deadlineMs),
-    ...(formerClientURL === clientURL
-      ? []
-      : [clientOf(name, formerClientURL, Math.min(deadlineMs, previousUrlMsMax))]),
-  ]);
+  const clients = connectClients(endpoints, credentials, deadlineMs, connect);
   try {
     const startedMs = system.clock.monotonicMs();
     const view = await probeClusterWithClients(clients);
@@ -117,6 +110,45 @@ export async function probeCluster(
   } finally {
     for (const { admin } of clients) admin.close();
   }
+}
+
+/** Unlike a read, a status request does not wait for a quorum. A member whose address is changing is queried at both. */
+export function queryStatuses(
+  endpoints: readonly Endpoint[],
+  credentials: AdminCredentials,
+  deadlineMs: number,
+): Promise<{ name: string; response: MemberStatus | EtcdError }[]> {
+  const clients = connectClients(endpoints, credentials, deadlineMs, connectMember);
+  return Promise.all(
+    clients.map(async ({ name, admin }) => {
+      try {
+        return { name, response: await admin.status() };
+      } catch (error) {
+        if (!(error instanceof EtcdError)) throw error;
+        return { name, response: error };
+      } finally {
+        admin.close();
+      }
+    }),
+  );
+}
+
+function connectClients(
+  endpoints: readonly Endpoint[],
+  credentials: AdminCredentials,
+  deadlineMs: number,
+  connect: MemberClientFactory,
+) {
+  const clientOf = (name: string, endpoint: string, ms: number) => ({
+    name,
+    admin: connect({ endpoint, ...credentials, deadlineMs: ms }),
+  });
+  return endpoints.flatMap(({ name, clientURL, formerClientURL = clientURL }) => [
+    clientOf(name, clientURL, deadlineMs),
+    ...(formerClientURL === clientURL
+      ? []
+      : [clientOf(name, formerClientURL, Math.min(deadlineMs, previousUrlMsMax))]),
+  ]);
 }
 
 function probeOf({ health, status }: EndpointView): QuorumProbe {

@@ -1,6 +1,6 @@
 /** Collects each member's revision and data directory state, which are needed to plan or undo a restore. */
 
-import { type EtcdVersion, featuresOf } from '@etcd-agent/etcd';
+import { EtcdError, type EtcdVersion, featuresOf } from '@etcd-agent/etcd';
 import { withoutForeignClusters } from '@etcd-agent/protocol';
 import type { Failure } from '../../../base/failure.js';
 import { system } from '../../../base/system.js';
@@ -8,7 +8,7 @@ import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { SlowAgentFailure, toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { probeCluster } from '../../../cluster/members/probe-members.js';
+import { queryStatuses } from '../../../cluster/members/probe-members.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
@@ -31,7 +31,7 @@ export async function observeForRestore(
   etcd: EtcdVersion,
 ): Promise<RestoreFacts> {
   const [nodes, revisions] = await Promise.all([
-    observeNodes(cluster, record, connections),
+    revisionsOf(cluster).then((reported) => observeNodes(cluster, record, connections, reported)),
     observeRevisions(cluster, record, connections),
   ]);
   return {
@@ -46,6 +46,18 @@ export async function observeForRestore(
     canBump: featuresOf(etcd).bumpRevision,
     isOnNewHosts: record.completedAt === undefined,
   };
+}
+
+/** Inspects the hosts again, but not etcd, whose revisions do not advance without a quorum. */
+export async function withCurrentHosts(
+  cluster: Cluster,
+  record: ClusterRecord,
+  connections: AgentConnections,
+  facts: RestoreFacts,
+): Promise<RestoreFacts> {
+  const linked = facts.nodes.filter((node) => node.kind === 'linked');
+  const revisions = new Map(linked.map(({ name, revision }) => [name, revision]));
+  return { ...facts, nodes: await observeNodes(cluster, record, connections, revisions) };
 }
 
 export async function observeUnmanagedData(
@@ -72,8 +84,8 @@ async function observeNodes(
   cluster: Cluster,
   record: ClusterRecord,
   connections: AgentConnections,
+  revisions: ReadonlyMap<string, string | undefined>,
 ): Promise<RestoreNodeFacts[]> {
-  const revisions = await revisionsOf(cluster);
   const known = [
     record.clusterId,
     ...withoutForeignClusters(record.previous).map(({ clusterId }) => clusterId),
@@ -167,12 +179,10 @@ export async function observeRevisions(
 
 async function revisionsOf(cluster: Cluster): Promise<ReadonlyMap<string, string>> {
   const credentials = await readAdminCredentials(cluster.state);
-  const { endpoints } = await probeCluster(cluster.nodeAddresses, credentials, responseMsMax, {
-    watchesCommits: false,
-  });
-  return new Map(
-    endpoints.flatMap(({ name, status }) => (status === undefined ? [] : [[name, status.revision]])),
-  );
+  const revisions = new Map<string, string>();
+  for (const { name, response } of await queryStatuses(cluster.nodeAddresses, credentials, responseMsMax))
+    if (!(response instanceof EtcdError) && !revisions.has(name)) revisions.set(name, response.revision);
+  return revisions;
 }
 
 async function query(

@@ -29,6 +29,11 @@ export class LiveKeyReader {
     if (client === undefined) this.problem = 'the current cluster serves no reads';
   }
 
+  /** For a cluster that is known to have no quorum, where `open` would wait for its timeout. */
+  static withoutQuorum(): LiveKeyReader {
+    return new LiveKeyReader(undefined);
+  }
+
   static async open({ state, nodeAddresses }: Cluster): Promise<LiveKeyReader> {
     const connection = { ...(await readAdminCredentials(state)), deadlineMs, responseBytesMax };
     const clients = await Promise.all(

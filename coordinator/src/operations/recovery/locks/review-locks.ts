@@ -31,11 +31,16 @@ export type RestoredData =
 
 type PatroniOptions = Pick<PatroniFacts, 'exact' | 'rolledBackBefore'>;
 
-export async function reviewLocks(cluster: Cluster, data: RestoredData, exact: boolean): Promise<LockReview> {
+export async function reviewLocks(
+  cluster: Cluster,
+  data: RestoredData,
+  exact: boolean,
+  { isQuorumLost = false } = {},
+): Promise<LockReview> {
   const edited = (await readClusterRecord(cluster.state))?.edited;
   const rolledBackBefore =
     edited?.pausedPatroni.filter((prefix) => !edited.keptPatroniConfig?.includes(prefix)) ?? [];
-  const live = await LiveKeyReader.open(cluster);
+  const live = isQuorumLost ? LiveKeyReader.withoutQuorum() : await LiveKeyReader.open(cluster);
   try {
     return await review(live, data, { exact, rolledBackBefore });
   } finally {

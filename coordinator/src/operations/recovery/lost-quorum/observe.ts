@@ -8,13 +8,20 @@ import { agentFeatureLevel, queryAgents } from '../../../cluster/agents/query-ag
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { SlowAgentFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { memberConnectivity, probeCluster } from '../../../cluster/members/probe-members.js';
+import { refuseApparentQuorumLoss } from '../../../cluster/members/plan/tls-failure.js';
+import {
+  type EndpointView,
+  memberConnectivity,
+  probeCluster,
+  queryStatuses,
+} from '../../../cluster/members/probe-members.js';
 import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import type { ObservedNode, RecoveryInputs, ReportedDisk } from './plan/inputs.js';
+import { mayHaveRegainedQuorum } from './plan/quorum-signs.js';
 
 /**
  * Timeout for etcd requests. It can be short because a healthy member responds immediately unless an election is in
@@ -37,16 +44,23 @@ export interface RecoveryContext extends CommandContext {
   };
 }
 
-export async function observeDisks({
-  cluster,
-  progress,
-  record,
-  connections,
-  options,
-}: RecoveryContext): Promise<RecoveryInputs> {
-  const observation = await progress.phase('Inspect the data on every node', () =>
-    observeForRecovery(cluster, record, desiredNodes(cluster.nodeAddresses, record), connections),
+const inspectionTitles = {
+  first: 'Inspect the data on every node',
+  afterPrompt: 'Check for changes since the plan',
+  last: 'Confirm that the quorum is still lost',
+};
+type Inspection = keyof typeof inspectionTitles;
+
+/** Throws Failure if the cluster is only slow, or TLS errors hide its quorum. */
+export async function observeDisks(
+  { cluster, progress, record, connections, options }: RecoveryContext,
+  inspection: Inspection = 'first',
+): Promise<RecoveryInputs> {
+  const nodeAddresses = desiredNodes(cluster.nodeAddresses, record);
+  const observation = await progress.phase(inspectionTitles[inspection], () =>
+    observeForRecovery(cluster, record, nodeAddresses, connections, inspection),
   );
+  refuseApparentQuorumLoss(observation.contacts ?? [], options.giveUp);
   return { ...observation, givenUp: options.giveUp, from: options.from };
 }
 
@@ -55,12 +69,11 @@ export async function observeForRecovery(
   record: ClusterRecord,
   nodeAddresses: readonly NodeAddress[],
   connections: AgentConnections,
+  inspection: Inspection = 'first',
 ): Promise<Omit<RecoveryInputs, 'givenUp' | 'from'>> {
-  const [{ responded, unreachable }, { endpoints }] = await Promise.all([
+  const [{ responded, unreachable }, endpoints] = await Promise.all([
     queryAgents(connections, observeDisk),
-    probeCluster(nodeAddresses, await readAdminCredentials(cluster.state), responseMsMax).then((view) =>
-      withPeerTlsErrors(view, connections),
-    ),
+    probeMembers(cluster, nodeAddresses, connections, inspection),
   ]);
   const nodes = nodeAddresses.map(({ name }): ObservedNode => {
     const response = responded.find(({ nodeAddress }) => nodeAddress.name === name)?.value;
@@ -83,6 +96,23 @@ export async function observeForRecovery(
     contacts: memberConnectivity(endpoints),
     reads: endpoints.filter(({ health }) => health.kind === 'healthy').map(({ name }) => name),
   };
+}
+
+/** The last inspection follows one whose reads have failed, so it repeats them only if they could succeed now. */
+async function probeMembers(
+  { state }: Cluster,
+  nodeAddresses: readonly NodeAddress[],
+  connections: AgentConnections,
+  inspection: Inspection,
+): Promise<readonly EndpointView[]> {
+  const credentials = await readAdminCredentials(state);
+  if (inspection === 'last') {
+    const statuses = await queryStatuses(nodeAddresses, credentials, responseMsMax);
+    const responses = statuses.map(({ response }) => response);
+    if (!mayHaveRegainedQuorum(responses, nodeAddresses.length)) return [];
+  }
+  const view = await probeCluster(nodeAddresses, credentials, responseMsMax);
+  return (await withPeerTlsErrors(view, connections)).endpoints;
 }
 
 async function observeDisk(link: NodeLink): Promise<ReportedDisk> {

@@ -79,7 +79,7 @@ async function prepareHosted(
   const { link, snapshot: original } = saved;
   const links = options.dryRun ? [link] : linksForNodes(connections, takePart);
   const prepared = await withOpenSnapshot(progress, hostedSource(context, saved), (snapshot) =>
-    prepareSnapshot({ cluster, progress, links }, snapshot, options.exact),
+    prepareSnapshot({ cluster, progress, links, isQuorumLost: true }, snapshot, options.exact),
   );
   if (options.dryRun) {
     const temporary = new Set([original.sha256, prepared.reviewed.data.copy.sha256]);

@@ -2,7 +2,6 @@
 
 import type { CommandContext } from '../../../base/context.js';
 import { oldestInstalledVersion } from '../../../cluster/agents/etcd-versions.js';
-import { refuseApparentQuorumLoss } from '../../../cluster/members/plan/tls-failure.js';
 import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import { resumeRecoverCommand } from '../../../cluster/record/unfinished-restore.js';
@@ -13,7 +12,6 @@ import { readRecordAllowingRollback, requireDataMovedBack } from '../from-snapsh
 import { observeForRestore } from '../from-snapshot/observe.js';
 import type { ClusterOperationResult } from '../from-snapshot/pipeline/run-operation.js';
 import { operationAuditDetails } from '../from-snapshot/pipeline/run-operation.js';
-import type { RestoreFacts } from '../from-snapshot/plan/plan-restore.js';
 import { stopWatchersWarning } from '../from-snapshot/plan/revisions.js';
 import { chooseSource, type RecoverySource } from './choose-source.js';
 import { observeDisks, type RecoveryContext } from './observe.js';
@@ -23,18 +21,7 @@ import { gradeRecovery } from './plan/recovery-grade.js';
 import type { RecoveryReport } from './plan/refuse-recovery.js';
 import { planRecoveryRestore, requireRecoveryPlanUnchanged } from './plan/refuse-recovery.js';
 import { chosenNode, describeRecoverySteps } from './plan/steps.js';
-import { runRecovery } from './run-recovery.js';
-
-interface Observed extends RecoveryContext {
-  /**
-   * The cluster state that the plan is based on. Later observations are used only to validate the plan, because
-   * replanning could pick a different member if two survivors are equally up to date.
-   */
-  readonly shown: RecoveryInputs;
-  readonly disks: RecoveryInputs;
-  readonly facts: RestoreFacts;
-  readonly source: RecoverySource;
-}
+import { type ObservedRecovery, runRecovery } from './run-recovery.js';
 
 const reasons = {
   start: 'a majority of members still have their data',
@@ -45,7 +32,7 @@ const reasons = {
 export function recoverChange(
   context: CommandContext,
   options: RecoveryContext['options'],
-): Change<Observed, RecoveryReport, ClusterOperationResult> {
+): Change<ObservedRecovery, RecoveryReport, ClusterOperationResult> {
   let shown: RecoveryInputs | undefined;
   let source: RecoverySource | undefined;
   return {
@@ -66,10 +53,9 @@ export function recoverChange(
       const etcd = await oldestInstalledVersion(connections, nodes, record);
       const work = { ...context, cluster, record, connections, etcd, options };
       const [disks, facts] = await Promise.all([
-        observeDisks(work),
+        observeDisks(work, shown === undefined ? 'first' : 'afterPrompt'),
         observeForRestore(cluster, record, connections, etcd),
       ]);
-      refuseApparentQuorumLoss(disks.contacts ?? [], options.giveUp);
       shown ??= disks;
       source ??= await chooseSource(work, shown, facts);
       return { ...work, shown, disks, facts, source };
@@ -95,7 +81,7 @@ export function recoverChange(
   };
 }
 
-function planRecovery({ source: { plan }, shown, disks, facts }: Observed): RecoveryReport {
+function planRecovery({ source: { plan }, shown, disks, facts }: ObservedRecovery): RecoveryReport {
   if ('takePart' in plan) planRecoveryRestore(requireRecoveryPlanUnchanged(plan, shown, disks), facts);
   return plan;
 }

@@ -117,3 +117,20 @@ it('moves no data if the snapshot fails both before and after the confirmation',
   await expect(fake.run(recovery(fake))).rejects.toThrow('snapshot.ofDatabase failed');
   expect(fake.quarantined).toEqual([]);
 });
+
+it('waits for the lost quorum once, and once more after a prompt', async () => {
+  fake.addPatroni();
+  const change = recovery(fake);
+  await fake.plan(change);
+  expect(fake.timeouts).toBe(1);
+  await fake.run(change);
+  expect(fake.timeouts).toBe(2);
+});
+
+it('moves no data if etcd on an excluded host restores the quorum at the last moment', async () => {
+  fake.nodes[2].powerOff();
+  const { execute } = await fake.plan(recovery(fake, { giveUp: ['etcd2'] }));
+  Object.assign(fake.nodes[2], { data: dataOf('etcd2 data'), isRunning: true });
+  await expect(execute()).rejects.toThrow('changed after the plan');
+  expect(fake.quarantined).toEqual([]);
+});

@@ -6,10 +6,10 @@ import { resumeRecoverCommand } from '../../../cluster/record/unfinished-restore
 import type { SurvivorSnapshot } from '../../../store/state/recovery-files.js';
 import { recordRecoveryGrade, recordSurvivorSnapshots } from '../../../store/state/recovery-files.js';
 import type { AuditedSteps } from '../../runner/change.js';
-import { linksForNodes, observeForRestore } from '../from-snapshot/observe.js';
+import { linksForNodes, withCurrentHosts } from '../from-snapshot/observe.js';
 import type { ClusterOperationResult } from '../from-snapshot/pipeline/run-operation.js';
 import { installData, isStillCurrent } from '../from-snapshot/pipeline/stages.js';
-import { restoreReserveBytes } from '../from-snapshot/plan/plan-restore.js';
+import { type RestoreFacts, restoreReserveBytes } from '../from-snapshot/plan/plan-restore.js';
 import { formatReview } from '../from-snapshot/plan/review-findings.js';
 import { revisionHistoryAfterRestore } from '../from-snapshot/plan/revisions.js';
 import type { RecoverySource } from './choose-source.js';
@@ -21,15 +21,58 @@ import { planRecoveryRestore, requireRecoveryPlanUnchanged } from './plan/refuse
 import { chosenNode, savedSurvivors } from './plan/steps.js';
 import { type PreparedRecovery, prepareSalvage, prepareSurvivor, saveOnHost } from './prepare-data.js';
 
-/** The data whose review the plan showed is used if it is still current. */
+export interface ObservedRecovery extends RecoveryContext {
+  /**
+   * The cluster state that the plan is based on. Later observations are used only to validate the plan, because
+   * replanning could pick a different member if two survivors are equally up to date.
+   */
+  readonly shown: RecoveryInputs;
+  /** The state after the prompt, if there was one. */
+  readonly disks: RecoveryInputs;
+  readonly facts: RestoreFacts;
+  readonly source: RecoverySource;
+}
+
 export async function runRecovery(
-  context: RecoveryContext & { readonly shown: RecoveryInputs; readonly source: RecoverySource },
+  context: ObservedRecovery,
   confirmed: RecoveryPlan,
   audited: AuditedSteps,
 ): Promise<ClusterOperationResult> {
-  const { cluster, progress, cancellation, terminal, record, connections, options, shown } = context;
+  const { cluster, progress, cancellation, record, connections, options, shown, disks } = context;
+  // This is the last chance to notice that a host has come back and restored quorum.
+  const recheck = async () =>
+    requireRecoveryPlanUnchanged(confirmed, shown, await observeDisks(context, 'last'));
+  const plan = requireRecoveryPlanUnchanged(confirmed, shown, disks);
+  let restore = await prepareRestore(context, confirmed, plan, audited);
+  const latest = await recheck();
+  if (!hasSameLog(plan, latest)) {
+    restore = await prepareRestore(context, confirmed, latest, audited);
+    await recheck();
+  }
+  const { reviewed, content, nodes, bumpRevision, revisions } = restore;
+  return installData(
+    { cluster, connections, progress, cancellation, audited, timeoutMs: options.timeoutMs },
+    {
+      reviewed,
+      before: record,
+      command: resumeRecoverCommand,
+      nodes,
+      bumpRevision,
+      etcdVersion: context.etcd.text,
+      revisions: revisionHistoryAfterRestore(revisions, content.revision, bumpRevision),
+    },
+  );
+}
+
+/** The data whose review the plan showed is used if it is still current. */
+async function prepareRestore(
+  context: ObservedRecovery,
+  confirmed: RecoveryPlan,
+  plan: RecoveryPlan,
+  audited: AuditedSteps,
+) {
+  const { cluster, terminal, record, connections } = context;
   const { preview, survey } = context.source;
-  const plan = requireRecoveryPlanUnchanged(confirmed, shown, await observeDisks(context));
   const isCurrent =
     'reviewed' in preview &&
     hasSameLog(confirmed, plan) &&
@@ -44,23 +87,9 @@ export async function runRecovery(
     const saved = await saveEverySurvivor(context, plan, prepared);
     if (saved.length > 0) await recordSurvivorSnapshots(cluster.state, audited.id, saved);
   });
-  const facts = await observeForRestore(cluster, record, connections, context.etcd);
+  const facts = await withCurrentHosts(cluster, record, connections, context.facts);
   const snapshot = { ...facts.snapshot, bytes: reviewed.data.copy.bytes, content };
-  const { nodes, bumpRevision, revisions } = planRecoveryRestore(plan, { ...facts, snapshot });
-  // Check once more whether a host has come back and restored quorum. This is the last chance to avoid data loss.
-  requireRecoveryPlanUnchanged(confirmed, shown, await observeDisks(context));
-  return installData(
-    { cluster, connections, progress, cancellation, audited, timeoutMs: options.timeoutMs },
-    {
-      reviewed,
-      before: record,
-      command: resumeRecoverCommand,
-      nodes,
-      bumpRevision,
-      etcdVersion: context.etcd.text,
-      revisions: revisionHistoryAfterRestore(revisions, content.revision, bumpRevision),
-    },
-  );
+  return { ...planRecoveryRestore(plan, { ...facts, snapshot }), reviewed, content };
 }
 
 function hasSameLog(confirmed: RecoveryPlan, now: RecoveryPlan): boolean {

@@ -36,6 +36,8 @@ export class FakeCluster {
   readonly tlsFailures = new Set<FakeNode>();
   alarms: Alarm[] = [];
   isAuthEnabled = false;
+  /** The number of requests that have waited in vain for a quorum. */
+  timeouts = 0;
 
   private constructor(
     readonly cluster: Cluster,
@@ -147,8 +149,10 @@ export class FakeCluster {
       const peers = nodes.filter(
         ({ isRunning, data }) => isRunning && data?.clusterId === local().data?.clusterId,
       );
-      if (peers.length <= (members().length || nodes.length) / 2)
+      if (peers.length <= (members().length || nodes.length) / 2) {
+        this.timeouts += 1;
         throw new EtcdError('deadline', endpoint, 'no quorum');
+      }
       return act();
     };
     return {

@@ -63,9 +63,10 @@ export async function reviewSnapshot(
   progress: Progress,
   snapshot: OpenSnapshot,
   exact: boolean,
+  { isQuorumLost = false } = {},
 ): Promise<SnapshotReview> {
   const { edits, ...applications } = await progress.phase('Compare the leased keys', () =>
-    reviewLocks(cluster, snapshot, exact),
+    reviewLocks(cluster, snapshot, exact, { isQuorumLost }),
   );
   const findings = { ...applications, databaseWarnings: snapshot.warnings };
   return {

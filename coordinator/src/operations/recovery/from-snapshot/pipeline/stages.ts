@@ -41,6 +41,8 @@ interface Destination {
   readonly links: readonly NodeLink[];
   /** The etcd build that the nodes will switch to. */
   readonly binary?: string | undefined;
+  /** Set if the caller has just found that no member serves reads. */
+  readonly isQuorumLost?: boolean;
 }
 
 export async function prepareSnapshot(
@@ -48,7 +50,8 @@ export async function prepareSnapshot(
   snapshot: OpenSnapshot,
   exact: boolean,
 ): Promise<PreparedSnapshot> {
-  const review = await reviewSnapshot(destination.cluster, destination.progress, snapshot, exact);
+  const { cluster, progress, isQuorumLost = false } = destination;
+  const review = await reviewSnapshot(cluster, progress, snapshot, exact, { isQuorumLost });
   return deliverSnapshot(destination, await review.applyEdits());
 }
 
