@@ -9,6 +9,7 @@ import type { MemberLatency, MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { Loop } from '../host/loop.js';
 import type { Mutex } from '../host/mutex.js';
+import type { RoutineWork } from '../host/routine-work.js';
 import { type EventLog, openEventLog } from '../host/state/events.js';
 import type { StoredIdentity } from '../host/state/store.js';
 import { effectiveSpec } from '../member/config/effective-spec.js';
@@ -181,6 +182,10 @@ export class Healer {
 
   get maintenance(): MaintenanceState {
     return this.observer.maintenance;
+  }
+
+  get routine(): RoutineWork {
+    return this.observer.routine;
   }
 
   get transfers(): TransferHistory {

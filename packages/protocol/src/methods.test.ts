@@ -119,6 +119,7 @@ describe("the agent's RPC methods", () => {
       'defrag.announce': 'coordinator',
       'defrag.offline': 'coordinator',
       'maintenance.hold': 'coordinator',
+      'routine.postpone': 'coordinator',
       'etcd.quarantine': 'coordinator',
       'operation.look': 'coordinator',
       'operation.quarantine': 'coordinator',

@@ -76,6 +76,7 @@ export class BackupHost {
       events: this.events,
       lastAssessment: () => this.assessment(),
       assess: async () => this.assessment(),
+      routine: { isPostponed: false, signal: () => new AbortController().signal },
       maintenance: { duringSnapshot: (act: () => Promise<void>) => act() },
     } as unknown as ScheduleParts[1];
     const snapshots = new agentModules.Snapshots(host);

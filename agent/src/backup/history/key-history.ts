@@ -100,16 +100,17 @@ export class KeyHistory implements LogArchive {
     return addBaseSnapshot(await this.snapshots.store(), historyIdOf(spec.cluster), snapshot, appliedIndex);
   }
 
-  async afterSnapshot(spec: MemberSpec): Promise<void> {
+  async afterSnapshot(spec: MemberSpec, interruption: AbortSignal): Promise<void> {
     const history = spec.snapshots?.continuous && historyIdOf(spec.cluster);
     await pruneBaseSnapshots(await this.snapshots.store(), history);
-    if (history === undefined) return;
+    const signal = AbortSignal.any([this.closing.signal, interruption]);
+    if (history === undefined || signal.aborted) return;
     try {
-      const text = await this.testReplay(history);
+      const text = await this.testReplay(history, signal);
       this.archiver.replayFailure = undefined;
       await this.healer.events.record('done', 'archive', text);
     } catch (error) {
-      if (this.closing.signal.aborted || (error instanceof Fault && error.retryable)) return;
+      if (signal.aborted || (error instanceof Fault && error.retryable)) return;
       if (error instanceof DirectoryUnavailableError) return;
       this.archiver.replayFailure = `a test replay failed: ${(error as Error).message}`.slice(0, 1_000);
       await this.healer.events.record('failed', 'archive', this.archiver.replayFailure);
@@ -293,8 +294,7 @@ export class KeyHistory implements LogArchive {
   }
 
   /** Starts from the previous snapshot if possible, because hardly any log follows the new one. */
-  private async testReplay(history: string): Promise<string> {
-    const { signal } = this.closing;
+  private async testReplay(history: string, signal: AbortSignal): Promise<string> {
     const ranges = (await this.ownRanges(signal)).filter((range) => range.history === history);
     const { name, sha256, from, until } = ranges.at(-2) ?? ranges.at(-1)!;
     const target = { revision: Math.min(until.revision, from.revision + testedRevisions), index: 0 };

@@ -31,6 +31,8 @@ export interface ServedSnapshot {
   /** The cluster's `bootstrapId` when the snapshot was taken. */
   readonly incarnationId: string;
   readonly connection: EtcdConnection;
+  /** Aborted if the etcd that serves the snapshot is killed on purpose. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 interface Witness {
@@ -39,7 +41,7 @@ interface Witness {
   readonly connection: EtcdConnection;
 }
 
-/** Never rejects, because a failed comparison must not cost a backup. */
+/** Rejects only if it is interrupted, because a failed comparison must not cost a backup. */
 export async function compareSnapshot(
   host: AgentHost,
   cluster: ClusterAccess,
@@ -66,6 +68,7 @@ async function compareWithRetries(
       const verdict = await compareOnce(host, cluster, snapshot);
       if (verdict.kind !== 'notCompared' || isLast) return verdict;
     } catch (error) {
+      snapshot.signal?.throwIfAborted();
       if (!(error instanceof EtcdError) || isLast)
         return { kind: 'notCompared', reason: (error as Error).message };
     }
@@ -78,6 +81,7 @@ async function compareOnce(
   cluster: ClusterAccess,
   snapshot: ServedSnapshot,
 ): Promise<SnapshotVerdict> {
+  snapshot.signal?.throwIfAborted();
   const assessment = await cluster.assess();
   // After a restore, the same revision can have other keys.
   if (assessment?.spec.cluster.bootstrapId !== snapshot.incarnationId)

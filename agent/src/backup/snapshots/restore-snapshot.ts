@@ -49,6 +49,8 @@ export interface RestoreRequest {
    * to leave the revision unchanged.
    */
   readonly bumpRevision: number;
+  /** Kills the restore tool. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 type Host = Pick<AgentHost, 'config' | 'paths' | 'services' | 'accounts' | 'files'>;
@@ -92,6 +94,7 @@ export async function runRestoreTool(
       args: (visible) => argumentsOf(request, visible),
       environment: restoreEnvironment,
       timeoutMs: timeoutMsForSize(bytes),
+      ...(request.signal && { signal: request.signal }),
     });
     if (result.kind !== 'exited' || result.code !== 0) throw restoreFault(request, restoreTool.path, result);
     await files.move(join(part, outputName, 'member'), join(part, 'member'));

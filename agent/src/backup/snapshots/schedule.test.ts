@@ -1,11 +1,14 @@
 import { join } from 'node:path';
 import { snapshotReserveBytes } from '@etcd-agent/protocol';
 import { expect, test } from 'vitest';
-import { BackupNode } from '../testing/backup-node.js';
+import { Loop } from '../../host/loop.js';
+import { RoutineWork } from '../../host/routine-work.js';
+import { BackupNode, testedContent } from '../testing/backup-node.js';
 import { createFile } from '../testing/data-files.js';
 import { SnapshotSchedule } from './schedule.js';
 import { SnapshotHistory } from './snapshot-history.js';
 import { Snapshots } from './snapshots.js';
+import { TestInterruptedError } from './take-scheduled-snapshot.js';
 
 const hourMs = 3_600_000;
 const lockKey = '/etcd-agent/lock/snapshot';
@@ -27,10 +30,13 @@ async function setUp() {
     isMaintenanceBlocked: false,
     uploads: [] as unknown[],
     snapshots: new Snapshots(node.host),
+    routine: new RoutineWork(node.host.clock),
+    onTestReplay: (): unknown => undefined,
     onLock: (): unknown => undefined,
   };
   const store = await world.snapshots.store();
-  world.snapshots.takeScheduled = async () => {
+  world.snapshots.takeScheduled = async ({ signal }) => {
+    signal?.throwIfAborted();
     expect(world.isMaintenanceBlocked).toBe(true);
     const taken = node.addSnapshot({ name: 'new.snapshot.db' });
     return world.isOutvoted ? store.markDefective(taken, { kind: 'wrong', reason: 'outvoted' }) : taken;
@@ -68,6 +74,7 @@ async function setUp() {
       assess,
       lastAssessment: assess,
       events: { record: nothing },
+      routine: world.routine,
       maintenance: { duringSnapshot },
     } as never,
     world.snapshots,
@@ -76,7 +83,12 @@ async function setUp() {
       progress: async () => ({ newest: null }) as never,
     },
     new SnapshotHistory(node.host),
-    { needsBase: () => false, beforeSnapshot: async () => 0, addBase: nothing, afterSnapshot: nothing },
+    {
+      needsBase: () => false,
+      beforeSnapshot: async () => 0,
+      addBase: nothing,
+      afterSnapshot: async () => void world.onTestReplay(),
+    },
     budget,
     { pending: () => undefined, refresh: nothing, onSnapshot() {} },
   );
@@ -87,6 +99,8 @@ async function setUp() {
     );
   /** Runs one iteration, and returns the names of the stored snapshots. */
   const poll = async () => {
+    // A closed loop cannot be started again.
+    Object.assign(schedule, { loop: new Loop() });
     schedule.start();
     await schedule.close();
     return (await store.list()).map(({ name }) => name.split('.')[0]);
@@ -113,6 +127,7 @@ test.each<[string, (world: World) => unknown]>([
   ['the member becomes unhealthy', ({ own }) => Object.assign(own, { healthy: false })],
   ['the member becomes a learner', ({ own }) => Object.assign(own, { isLearner: true })],
   ['a repair starts', ({ node }) => Object.assign(node, { journal: {} })],
+  ['a restore is being prepared', ({ routine }) => routine.postpone(1_000)],
   ['a restore starts', ({ node }) => node.changeSpec({ hold: {} })],
 ])('no snapshot is taken if %s while the lock is being acquired', async (_, change) => {
   const world = await setUp();
@@ -162,4 +177,44 @@ test('the first snapshot after a restore ignores the restored lock, and keeps th
   node.changeSpec({ cluster: { ...cluster, bootstrapId: 'restored', previous: [cluster] } });
   schedule.onSpec(node.spec);
   expect(await poll()).toEqual(['old', 'new']);
+});
+
+test('an interrupted test is not a failure, and is repeated once the postponement has expired', async () => {
+  const { node, snapshots, routine, schedule, uploads, poll } = await setUp();
+  snapshots.takeScheduled = async () => {
+    routine.postpone(1_000);
+    throw new TestInterruptedError(node.addSnapshot({ name: 'new.snapshot.db', verified: null }));
+  };
+  snapshots.testScheduled = async (snapshot) =>
+    (await snapshots.store()).markVerified(snapshot, testedContent, snapshot.at);
+  await poll();
+  expect([await poll(), uploads, (await schedule.view())?.last]).toEqual([['old', 'new'], [], null]);
+  node.nowMs += 1_000;
+  expect([await poll(), uploads]).toEqual([['new'], ['new.snapshot.db']]);
+});
+
+test.each([
+  ['is repeated', false, 2],
+  ['is not repeated after a restore', true, 1],
+])('an interrupted test replay %s', async (_, isRestored, expected) => {
+  const world = await setUp();
+  const { node, routine, poll } = world;
+  let replays = 0;
+  world.onTestReplay = () => {
+    replays += 1;
+    routine.postpone(1_000);
+  };
+  await poll();
+  routine.postpone(0);
+  world.own.healthy = false;
+  if (isRestored) node.changeSpec({ cluster: { ...node.spec.cluster, bootstrapId: 'restored' } });
+  await poll();
+  expect(replays).toBe(expected);
+});
+
+test("a postponement does not interrupt an operator's snapshot", async () => {
+  const { routine, schedule, uploads } = await setUp();
+  routine.postpone(1_000);
+  await schedule.takeNow();
+  expect(uploads).toEqual(['new.snapshot.db']);
 });

@@ -6,7 +6,7 @@
  */
 
 import { agentKeyPrefix, EtcdError } from '@etcd-agent/etcd';
-import { FileError, ignoreErrors, type ProcessPriority } from '@etcd-agent/platform';
+import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import type { MemberSpec, SnapshotPolicy, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
 import { describeDefect, Fault } from '@etcd-agent/protocol';
 import type { HealAssessment } from '../../heal/assessment.js';
@@ -37,6 +37,7 @@ import {
 } from './retention/snapshot-order.js';
 import type { SnapshotHistory } from './snapshot-history.js';
 import type { Snapshots } from './snapshots.js';
+import { type SnapshotTestOptions, TestInterruptedError } from './take-scheduled-snapshot.js';
 
 const rule = 'snapshot';
 const namedPathsMax = 5;
@@ -54,8 +55,8 @@ export interface LogArchive {
   beforeSnapshot(spec: MemberSpec): Promise<number>;
   /** Returns the snapshot's position in the log, or undefined if the log is not archived. */
   addBase(spec: MemberSpec, snapshot: StoredSnapshot, appliedIndex: number): Promise<number | undefined>;
-  /** Prunes the archive and tests a replay. */
-  afterSnapshot(spec: MemberSpec): Promise<void>;
+  /** Prunes the archive and tests a replay, which `signal` interrupts. */
+  afterSnapshot(spec: MemberSpec, signal: AbortSignal): Promise<void>;
 }
 
 /** The schedule's view of the disk budget. */
@@ -78,6 +79,17 @@ export interface DamageReport {
   onSnapshot(startedMs: number): void;
 }
 
+/** The state in which a snapshot was taken. */
+interface Attempt {
+  readonly spec: MemberSpec;
+  readonly startedMs: number;
+  readonly appliedIndex: number;
+}
+
+interface InterruptedTest extends Attempt {
+  readonly snapshot: StoredSnapshot;
+}
+
 export class SnapshotSchedule {
   private readonly loop = new Loop();
   private delayMs = observeMsMax;
@@ -90,6 +102,7 @@ export class SnapshotSchedule {
   private bases = 0;
   private supersededBytes = 0;
   private isArchiveDue = false;
+  private interrupted: InterruptedTest | undefined;
   private activity = 'this agent has just started';
   private reportedWait = '';
   private reportedUncertain: string | undefined;
@@ -172,7 +185,7 @@ export class SnapshotSchedule {
           throw new Fault('refused', 'this agent has no snapshot schedule');
         const { kind, why } = await this.decide(policy, assessment, planRequestedSnapshot);
         if (kind === 'wait') throw new Fault('refused', why, 'coordinator status');
-        await this.take(assessment, policy, why, 'normal');
+        await this.take(assessment, policy, why, { priority: 'normal' });
         if (this.last?.ok === false) throw new Fault('failed', this.last.text, 'coordinator snapshot list');
       }),
     );
@@ -193,12 +206,48 @@ export class SnapshotSchedule {
     const pollMs = isUrgent ? 0 : policy.everyMs / observationsPerPeriod;
     this.delayMs = Math.min(Math.max(pollMs, observeMsMin), observeMsMax);
     await this.rounds.run(async () => {
-      if (!this.isArchiveDue) await this.round(spec, policy);
-      if (!this.isArchiveDue) return;
+      if (this.healer.routine.isPostponed) {
+        this.activity = 'snapshots are postponed during a restore or recovery';
+        return;
+      }
+      if (this.interrupted !== undefined) await this.repeatTest(this.interrupted, spec, policy);
+      else if (!this.isArchiveDue) await this.round(spec, policy);
+      if (!this.isArchiveDue || spec.hold !== undefined) return;
       this.isArchiveDue = false;
+      const signal = this.healer.routine.signal();
       // The test runs outside the lock, so it delays neither the other hosts nor maintenance.
-      await this.archive.afterSnapshot(spec);
+      await this.archive.afterSnapshot(spec, signal);
+      this.isArchiveDue = signal.aborted;
     });
+  }
+
+  private routineOptions(): Pick<SnapshotTestOptions, 'priority' | 'signal'> {
+    return { priority: 'low', signal: this.healer.routine.signal() };
+  }
+
+  /** This precedes the next snapshot, which would delete the untested one. */
+  private async repeatTest(
+    test: InterruptedTest,
+    { hold }: MemberSpec,
+    policy: SnapshotPolicy,
+  ): Promise<void> {
+    const { snapshot, spec } = test;
+    const isStored = (await this.snapshots.locate(snapshot.sha256)) !== undefined;
+    if (hold !== undefined || this.snapshots.activity() !== undefined) return;
+    this.interrupted = undefined;
+    if (!isStored) return;
+    this.activity = `testing ${snapshot.name}`;
+    const options = { ...this.routineOptions(), spec, cluster: this.healer };
+    await this.healer.maintenance.duringSnapshot(() =>
+      this.recordingFailure(async () => {
+        const tested = await this.unlessInterrupted(test, this.snapshots.testScheduled(snapshot, options));
+        if (tested === undefined) return;
+        // A snapshot of replaced data must neither become the bucket's newest one, nor displace another.
+        if (this.history.isDiscarded(tested.at))
+          await this.healer.events.record('done', rule, `tested ${tested.name}, which predates the restore`);
+        else await this.accept(tested, test, policy);
+      }),
+    );
   }
 
   private async round(spec: MemberSpec, policy: SnapshotPolicy): Promise<void> {
@@ -224,9 +273,10 @@ export class SnapshotSchedule {
         this.healer.maintenance.duringSnapshot(async () => {
           // Now that the lock is held, check that a snapshot is still due. Another agent may have just taken one.
           const reassessment = await this.healer.assess();
-          if (reassessment === undefined) return;
+          if (reassessment === undefined || this.healer.routine.isPostponed) return;
           const decided = await this.decide(policy, reassessment);
-          if (decided.kind === 'take') await this.take(reassessment, policy, decided.why, 'low');
+          if (decided.kind === 'take')
+            await this.take(reassessment, policy, decided.why, this.routineOptions());
         }),
       );
       if (locked.kind === 'busy') this.activity = `${locked.owner} is taking a snapshot`;
@@ -293,14 +343,12 @@ export class SnapshotSchedule {
     { spec, observed: { own } }: HealAssessment,
     policy: SnapshotPolicy,
     why: string,
-    priority: ProcessPriority,
+    options: Pick<SnapshotTestOptions, 'priority' | 'signal'>,
   ): Promise<void> {
-    const { clock } = this.host;
-    const startedMs = clock.monotonicMs();
-    const at = () => clock.now().toISOString();
+    const startedMs = this.host.clock.monotonicMs();
     this.activity = `taking a snapshot: ${why}`;
     await this.healer.events.record('decided', rule, `take a snapshot: ${why}`);
-    try {
+    await this.recordingFailure(async () => {
       await this.syncHistory(spec);
       await this.budget.enforce(await this.stored(), 'beforeSnapshot');
       const shortage = spaceShortage({
@@ -310,38 +358,70 @@ export class SnapshotSchedule {
         freeBytes: await this.snapshots.freeBytes(),
       });
       if (shortage !== undefined) throw new Error(shortage);
-      const appliedIndex = await this.archive.beforeSnapshot(spec);
-      const taken = await this.snapshots.takeScheduled(spec, priority, this.healer);
-      const defect = await (await this.snapshots.store()).markOf(taken);
-      if (defect !== undefined) {
-        // The member's own file cannot be checked while etcd runs, but a comparison can get it replaced.
-        if (defect.kind === 'damaged') void this.healer.compareKeys();
-        await this.prune(policy, 'defective');
-        throw new Error(`${taken.name} ${describeDefect(defect)}`);
-      }
-      this.damage.onSnapshot(startedMs);
-      // The operator may still need the earlier snapshots, for example after restoring the wrong one.
-      const mayPrune = this.isMisdated() || this.ageMs() !== null || this.history.ageMs() > policy.everyMs;
-      this.bases =
-        this.archive.needsBase() && (this.ageMs() ?? policy.everyMs) < policy.everyMs ? this.bases + 1 : 0;
-      this.newestVerified = taken;
-      this.dates.watch(taken.at);
-      await this.history.discard(snapshotsAheadOf(await this.ownSnapshots(), taken));
-      const logIndex = await this.archive.addBase(spec, taken, appliedIndex);
-      await this.uploader.enqueue(taken, spec, logIndex);
-      this.isArchiveDue = true;
-      const { revision, keys, tookMs } = taken.verified!.content;
-      const text = `${taken.name}: revision ${revision}, ${keys} keys, ${taken.bytes} bytes; a test restore took ${tookMs} ms`;
-      await this.healer.events.record('done', rule, text, { sha256: taken.sha256, revision });
-      this.failures = 0;
-      this.last = { at: at(), ok: true, text };
-      if (mayPrune) await this.prune(policy, 'all');
-      await this.reportUncertain();
+      const attempt = { spec, startedMs, appliedIndex: await this.archive.beforeSnapshot(spec) };
+      const taking = this.snapshots.takeScheduled({ ...options, spec, cluster: this.healer });
+      const taken = await this.unlessInterrupted(attempt, taking);
+      if (taken !== undefined) await this.accept(taken, attempt, policy);
+    });
+  }
+
+  /** An interruption is not a failure, so it raises no alert and delays no later snapshot. */
+  private async unlessInterrupted(
+    attempt: Attempt,
+    test: Promise<StoredSnapshot>,
+  ): Promise<StoredSnapshot | undefined> {
+    try {
+      return await test;
+    } catch (error) {
+      if (!(error instanceof TestInterruptedError)) throw error;
+      this.interrupted = { ...attempt, snapshot: error.snapshot };
+      await this.healer.events.record('waiting', rule, error.message);
+      return undefined;
+    }
+  }
+
+  /** Makes a tested snapshot the newest backup. Throws if the test found a defect. */
+  private async accept(
+    taken: StoredSnapshot,
+    { spec, startedMs, appliedIndex }: Attempt,
+    policy: SnapshotPolicy,
+  ): Promise<void> {
+    const defect = await (await this.snapshots.store()).markOf(taken);
+    if (defect !== undefined) {
+      // The member's own file cannot be checked while etcd runs, but a comparison can get it replaced.
+      if (defect.kind === 'damaged') void this.healer.compareKeys();
+      await this.prune(policy, 'defective');
+      throw new Error(`${taken.name} ${describeDefect(defect)}`);
+    }
+    this.damage.onSnapshot(startedMs);
+    // The operator may still need the earlier snapshots, for example after restoring the wrong one.
+    const mayPrune = this.isMisdated() || this.ageMs() !== null || this.history.ageMs() > policy.everyMs;
+    this.bases =
+      this.archive.needsBase() && (this.ageMs() ?? policy.everyMs) < policy.everyMs ? this.bases + 1 : 0;
+    this.newestVerified = taken;
+    this.dates.watch(taken.at);
+    await this.history.discard(snapshotsAheadOf(await this.ownSnapshots(), taken));
+    const logIndex = await this.archive.addBase(spec, taken, appliedIndex);
+    await this.uploader.enqueue(taken, spec, logIndex);
+    this.isArchiveDue = true;
+    const { revision, keys, tookMs } = taken.verified!.content;
+    const text = `${taken.name}: revision ${revision}, ${keys} keys, ${taken.bytes} bytes; a test restore took ${tookMs} ms`;
+    await this.healer.events.record('done', rule, text, { sha256: taken.sha256, revision });
+    this.failures = 0;
+    this.last = { at: this.host.clock.now().toISOString(), ok: true, text };
+    if (mayPrune) await this.prune(policy, 'all');
+    await this.reportUncertain();
+  }
+
+  private async recordingFailure(act: () => Promise<void>): Promise<void> {
+    const { clock } = this.host;
+    try {
+      await act();
     } catch (error) {
       this.failures += 1;
       this.failedMs = clock.monotonicMs();
       const text = `snapshot failed: ${(error as Error).message}`.slice(0, 1_000);
-      this.last = { at: at(), ok: false, text };
+      this.last = { at: clock.now().toISOString(), ok: false, text };
       await this.healer.events.record('failed', rule, text, { failures: this.failures });
     }
     await this.budget.enforce(await this.refreshNewest(), 'afterSnapshot');
@@ -386,6 +466,8 @@ export class SnapshotSchedule {
     return this.history.sync(spec, async () => {
       // A restore stops etcd, which makes a running snapshot fail. That failure must not delay the next one.
       this.failures = 0;
+      // The new history has no snapshot from which to test a replay.
+      this.isArchiveDue = false;
       const [stored, { latest, newest }] = await Promise.all([this.ownSnapshots(), this.uploader.progress()]);
       const takenAt = [...stored.map(({ at }) => at), ...(newest === null ? [] : [newest.takenAt])];
       return { takenAt, incarnationId: latest?.incarnationId };

@@ -1,14 +1,13 @@
 /** Handles snapshot requests on this host, one long-running task at a time. */
 
 import type { SnapshotDigestResult } from '@etcd-agent/etcd';
-import { FileError, ignoreErrors, type ProcessPriority, syncFile } from '@etcd-agent/platform';
+import { FileError, ignoreErrors, syncFile } from '@etcd-agent/platform';
 import {
   type BinaryChunk,
   describeDefect,
   Fault,
   type FileChunk,
   fileChunkBytesMax,
-  type MemberSpec,
   type SnapshotDefect,
   type StoredSnapshot,
 } from '@etcd-agent/protocol';
@@ -24,7 +23,6 @@ import { SingleTask } from '../../host/single-task.js';
 import { findRestoreTool } from '../../member/binary/restore-tool.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
 import { findQuarantine } from '../../member/data/quarantine-data.js';
-import type { ClusterAccess } from './compare-snapshot.js';
 import { copyDatabase } from './copy-database.js';
 import { Layouts } from './layout/layouts.js';
 import { assertRestorable } from './requirements.js';
@@ -32,7 +30,11 @@ import { type RestoreRequest, restoreSnapshot } from './restore-snapshot.js';
 import { SnapshotMarks } from './retention/snapshot-marks.js';
 import { snapshotQuarantinedData } from './snapshot-quarantine.js';
 import { damagedCopyFault, SnapshotStore } from './snapshot-store.js';
-import { takeScheduledSnapshot } from './take-scheduled-snapshot.js';
+import {
+  type SnapshotTestOptions,
+  takeScheduledSnapshot,
+  testScheduledSnapshot,
+} from './take-scheduled-snapshot.js';
 import { removeTestRestores, testRestore } from './test-restore.js';
 
 /** Size of one WAL segment. A restore needs this much disk space in addition to the size of the database. */
@@ -265,14 +267,15 @@ export class Snapshots {
   }
 
   /** Takes and verifies a scheduled snapshot; see `takeScheduledSnapshot`. */
-  async takeScheduled(
-    spec: MemberSpec,
-    priority: ProcessPriority,
-    cluster: ClusterAccess,
-  ): Promise<StoredSnapshot> {
+  async takeScheduled(options: SnapshotTestOptions): Promise<StoredSnapshot> {
     const store = await this.store();
-    return this.task.run('taking a snapshot', () =>
-      takeScheduledSnapshot(this.host, store, spec, priority, cluster),
+    return this.task.run('taking a snapshot', () => takeScheduledSnapshot(this.host, store, options));
+  }
+
+  /** Repeats the interrupted test of a scheduled snapshot. */
+  testScheduled(snapshot: StoredSnapshot, options: SnapshotTestOptions): Promise<StoredSnapshot> {
+    return this.withTestDirectory('testing a snapshot', (store) =>
+      testScheduledSnapshot(this.host, store, snapshot, options),
     );
   }
 

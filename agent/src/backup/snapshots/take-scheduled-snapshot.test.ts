@@ -7,7 +7,7 @@ import { createFile, databaseBytes, snapshotBytes } from '../testing/data-files.
 import * as comparison from './compare-snapshot.js';
 import { SnapshotStore } from './snapshot-store.js';
 import * as streaming from './stream-snapshot.js';
-import { takeScheduledSnapshot } from './take-scheduled-snapshot.js';
+import { TestInterruptedError, takeScheduledSnapshot } from './take-scheduled-snapshot.js';
 import * as testing from './test-restore.js';
 
 function setUp({ bytes = snapshotBytes(), isOutvoted = false } = {}) {
@@ -25,7 +25,13 @@ function setUp({ bytes = snapshotBytes(), isOutvoted = false } = {}) {
     await inspect?.({} as never);
     return testedContent;
   });
-  const take = () => takeScheduledSnapshot(node.host, store, node.spec, 'low', {} as never);
+  const take = (signal?: AbortSignal) =>
+    takeScheduledSnapshot(node.host, store, {
+      spec: node.spec,
+      priority: 'low',
+      cluster: {} as never,
+      signal,
+    });
   const stored = async () =>
     (await store.listWithMarks()).map(({ snapshot: { name, verified }, mark }) => {
       const state = mark?.kind ?? (verified ? 'verified' : 'unverified');
@@ -77,4 +83,10 @@ test.each([
   vi.mocked(testing.testRestore).mockRejectedValue(error);
   await expect(take()).rejects.toThrow(error.message);
   expect((await stored()).includes('new, unverified')).toBe(isKept);
+});
+
+test('a snapshot that is interrupted before its test is still saved', async () => {
+  const { take, stored } = setUp();
+  await expect(take(AbortSignal.abort())).rejects.toBeInstanceOf(TestInterruptedError);
+  expect(await stored()).toEqual(['good', 'new, unverified']);
 });

@@ -3,7 +3,7 @@
  * If the test is killed or cannot finish, the snapshot is kept as unverified until the next one replaces it.
  */
 import { join } from 'node:path';
-import { BoltError, type EtcdConnection, readBackend } from '@etcd-agent/etcd';
+import { BoltError, readBackend } from '@etcd-agent/etcd';
 import type { ProcessPriority } from '@etcd-agent/platform';
 import { collectGarbage } from '@etcd-agent/platform';
 import { Fault, type MemberSpec, type StoredSnapshot } from '@etcd-agent/protocol';
@@ -18,17 +18,32 @@ import type { SnapshotStore } from './snapshot-store.js';
 import { streamSnapshot } from './stream-snapshot.js';
 import { testRestore } from './test-restore.js';
 
+export interface SnapshotTestOptions {
+  /** The spec under which the snapshot is taken. */
+  readonly spec: MemberSpec;
+  readonly priority: ProcessPriority;
+  readonly cluster: ClusterAccess;
+  /** Interrupts the test and the comparison, but not the saving of the snapshot. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The snapshot is stored as unverified, and can be passed to `testScheduledSnapshot` later. */
+export class TestInterruptedError extends Error {
+  constructor(readonly snapshot: StoredSnapshot) {
+    super(`the test of ${snapshot.name} is postponed until a restore or recovery has finished`);
+  }
+}
+
 /**
  * Takes, stores and verifies a snapshot. A damaged one, or one that the other members outvote, is returned marked.
- * On failure, throws a Fault, FileError or EtcdError.
+ * On failure, throws a Fault, FileError, EtcdError or TestInterruptedError.
  */
 export async function takeScheduledSnapshot(
   host: AgentHost,
   store: SnapshotStore,
-  spec: MemberSpec,
-  priority: ProcessPriority,
-  cluster: ClusterAccess,
+  options: SnapshotTestOptions,
 ): Promise<StoredSnapshot> {
+  const { spec } = options;
   const { files, clock } = host;
   await assertRestorable(host, store.directory);
   await store.prepare();
@@ -48,10 +63,7 @@ export async function takeScheduledSnapshot(
     // A damaged database is kept, because it may be the last copy of the data.
     if ((await store.check(kept, host.database)) !== undefined) return kept;
     for (const snapshot of superseded) await store.remove(snapshot);
-    const about = { name, revision, memberId: spec.memberId, incarnationId: spec.cluster.bootstrapId };
-    return await verify(host, store, kept, priority, async (connection) =>
-      spec.agents.length > 1 ? compareSnapshot(host, cluster, { ...about, connection }) : undefined,
-    );
+    return await testScheduledSnapshot(host, store, kept, options);
   } finally {
     await files
       .remove(part)
@@ -61,22 +73,31 @@ export async function takeScheduledSnapshot(
   }
 }
 
-async function verify(
+/** Runs the test restore, and compares its keys with the other members'. */
+export async function testScheduledSnapshot(
   host: AgentHost,
   store: SnapshotStore,
   snapshot: StoredSnapshot,
-  priority: ProcessPriority,
-  compare: (connection: EtcdConnection) => Promise<SnapshotVerdict | undefined>,
+  { spec, priority, cluster, signal }: SnapshotTestOptions,
 ): Promise<StoredSnapshot> {
   let verdict: SnapshotVerdict | undefined;
   try {
+    signal?.throwIfAborted();
+    const about = {
+      name: snapshot.name,
+      revision: await revisionOf(host, store.pathOf(snapshot)),
+      memberId: spec.memberId,
+      incarnationId: spec.cluster.bootstrapId,
+    };
     const content = await testRestore(host, {
       file: store.pathOf(snapshot),
       checksum: snapshot.seal,
       directory: store.testRestoreDir,
       priority,
+      signal,
       async inspect(connection) {
-        verdict = await compare(connection);
+        if (spec.agents.length > 1)
+          verdict = await compareSnapshot(host, cluster, { ...about, connection, signal });
       },
     });
     const at = host.clock.now().toISOString();
@@ -84,6 +105,7 @@ async function verify(
       return await store.markDefective(snapshot, { kind: 'wrong', reason: verdict.reason, at });
     return await store.markVerified(snapshot, content, at);
   } catch (error) {
+    if (signal?.aborted) throw new TestInterruptedError(snapshot);
     if (error instanceof Fault && error.kind === 'refused') {
       await store.remove(snapshot);
       throw error;

@@ -88,6 +88,8 @@ export interface TemporaryEtcdOptions {
   readonly directory: string;
   readonly quotaBytes: number;
   readonly extraFlags?: readonly string[];
+  /** Kills etcd. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface TemporaryEtcd {
@@ -129,7 +131,7 @@ export async function startTemporaryEtcd(options: TemporaryEtcdOptions): Promise
     environment: etcdEnvironment,
     timeoutMs: lifetimeMsMax,
     watch,
-    signal: stopping.signal,
+    signal: AbortSignal.any([stopping.signal, options.signal ?? stopping.signal]),
   });
   let exitReason: string | undefined;
   let hasRejectedData = false;

@@ -47,6 +47,8 @@ export interface TestRestoreRequest {
   /** Scratch directory for the test restore. It must have enough free space and must not be used for anything else. */
   readonly directory: string;
   readonly priority?: ProcessPriority;
+  /** Interrupts the test, which then fails. */
+  readonly signal?: AbortSignal | undefined;
   /** Runs after a successful test, while the temporary etcd still serves the snapshot. */
   readonly inspect?: (connection: EtcdConnection) => Promise<void>;
 }
@@ -74,7 +76,7 @@ export async function runTestRestore(
   host: Pick<Host, 'files' | 'clock' | 'chance'>,
   launcher: LauncherConfig,
   restoreTool: RestoreTool,
-  { file, checksum, directory, inspect }: Omit<TestRestoreRequest, 'priority'>,
+  { file, checksum, directory, inspect, signal }: Omit<TestRestoreRequest, 'priority'>,
 ): Promise<TestedContent> {
   const { files, clock, chance } = host;
   const startedMs = clock.monotonicMs();
@@ -92,7 +94,9 @@ export async function runTestRestore(
       owner: undefined,
       checksum,
       bumpRevision: 0,
+      signal,
     });
+    signal?.throwIfAborted();
     const credentials = await createCredentials(files, clock, directory);
     const etcdOptions = {
       launcher,
@@ -100,6 +104,7 @@ export async function runTestRestore(
       name,
       directory,
       quotaBytes: temporaryQuotaBytes,
+      signal,
     };
     etcd = await startServingEtcd(host, etcdOptions, credentials);
     const content = {

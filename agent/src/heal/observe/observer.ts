@@ -9,6 +9,7 @@ import type { MemberSpec } from '@etcd-agent/protocol';
 import { withoutPeerPins } from '../../certificates/current-certificate.js';
 import { awaitsCoordinatorTakeover } from '../../certificates/replaced-coordinator.js';
 import type { AgentHost } from '../../host/agent-host.js';
+import { RoutineWork } from '../../host/routine-work.js';
 import { pendingReplaceRequest } from '../../host/state/heal-store.js';
 import type { StoredIdentity } from '../../host/state/store.js';
 import { hasLocalAddress } from '../../member/addresses.js';
@@ -88,6 +89,7 @@ type Stored = Awaited<ReturnType<Observer['readStored']>>;
 
 export class Observer {
   readonly maintenance: MaintenanceState;
+  readonly routine: RoutineWork;
   readonly latency: LatencyWatch;
   readonly transfers: TransferHistory;
   readonly database: DatabaseCheck;
@@ -133,7 +135,8 @@ export class Observer {
     this.dns = new DnsWatch(host);
     this.backgroundProbe = new BackgroundProbe(host.clock, onResponse);
     this.votes = new VoteRecords(host);
-    this.keys = new KeyComparison(host, this.votes);
+    this.routine = new RoutineWork(host.clock);
+    this.keys = new KeyComparison(host, this.votes, this.routine);
     this.divergence = new DivergenceWatch(host);
     this.rows = new MemberRecordCheck(host);
     this.service = new ServiceHistory(host);

@@ -31,6 +31,7 @@ type MaintenanceMethods = Pick<
   | 'defrag.announce'
   | 'defrag.offline'
   | 'maintenance.hold'
+  | 'routine.postpone'
 >;
 
 export const maintenanceHandlers: RpcHandlers<MaintenanceMethods, RpcCallContext> = {
@@ -94,6 +95,12 @@ export const maintenanceHandlers: RpcHandlers<MaintenanceMethods, RpcCallContext
     healer.maintenance.block(id, what, forMs);
     if (forMs === 0) healer.wake();
     return { defragmenting: healer.maintenance.isDefragmenting };
+  },
+
+  async 'routine.postpone'({ forMs }, { reconciler, schedule }) {
+    reconciler.healer.routine.postpone(forMs);
+    if (forMs === 0) schedule.wake();
+    return {};
   },
 
   async 'defrag.announce'({ forMs, by }, { host, reconciler: { healer } }) {

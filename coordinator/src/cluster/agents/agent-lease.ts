@@ -1,6 +1,6 @@
 /**
- * The leases that a command keeps on the agents: the change announcement and the maintenance hold. A lease expires unless
- * it is renewed, so it ends if the command is killed.
+ * The leases that a command keeps on the agents: the change announcement, the maintenance hold and the postponement of
+ * routine work. A lease expires unless it is renewed, so it ends if the command is killed.
  */
 import { LinkError } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../base/context.js';
@@ -22,6 +22,7 @@ type Renew = (link: NodeLink, lease: { readonly id: string; readonly forMs: numb
 /** The lease keeps dialling silently and without a time limit, because the command may restart the agent or its host. */
 class AgentLease {
   isBusy = false;
+  isConnected = false;
   /** Resolves once the first request has succeeded or failed. */
   readonly firstRequestSettled: Promise<void>;
   private onRequestSettled = () => {};
@@ -60,6 +61,7 @@ class AgentLease {
     const { links } = await connectToAgents(this.cluster, [this.nodeAddress], false, 'once');
     const [link] = links;
     if (link === undefined) return;
+    this.isConnected = true;
     let wasRenewed = false;
     try {
       while (!this.released.signal.aborted) {
@@ -74,6 +76,7 @@ class AgentLease {
       if (!wasRenewed || !(error instanceof LinkError) || error.kind !== 'closed') throw error;
       await this.renewUntilReleased();
     } finally {
+      this.isConnected = false;
       link.close();
     }
   }
@@ -156,4 +159,42 @@ async function waitForDefragmentation({ progress }: CommandContext, leases: read
     // The agent ends the step at its own deadline, so the wait is bounded.
     while (leases.some(({ isBusy }) => isBusy)) await system.clock.sleep(busyPollMs);
   });
+}
+
+/**
+ * Interrupts the agents' routine tests and comparisons, for which `act` would otherwise wait. They resume while `act`
+ * prompts through the context that it is given, because a forgotten prompt must not stop the backups.
+ */
+export async function withRoutineWorkPostponed<T>(
+  context: CommandContext,
+  act: (context: CommandContext) => Promise<T>,
+): Promise<T> {
+  // The command itself explains why the cluster cannot be opened.
+  const cluster = await openCluster(context.stateDir).catch(() => undefined);
+  if (cluster === undefined) return act(context);
+  const renew: Renew = (link, { forMs }) => link.call('routine.postpone', { forMs }).then(() => false);
+  const acquire = () =>
+    cluster.nodeAddresses.map((nodeAddress) => new AgentLease(cluster, nodeAddress, renew));
+  let leases = acquire();
+  const { terminal } = context;
+  const { prompt } = terminal;
+  const promptWithoutLeases =
+    prompt &&
+    (async (question: string) => {
+      await releaseLeases(leases);
+      const answer = await prompt(question);
+      leases = acquire();
+      return answer;
+    });
+  try {
+    return await act({ ...context, terminal: { ...terminal, prompt: promptWithoutLeases } });
+  } finally {
+    await releaseLeases(leases);
+  }
+}
+
+/** Does not wait for a host that is down, which is common during a recovery. */
+function releaseLeases(leases: readonly AgentLease[]): Promise<void> {
+  const releases = leases.map((lease) => lease.release());
+  return waitBriefly(releases.filter((_, at) => leases[at]?.isConnected));
 }

@@ -83,6 +83,7 @@ const rules: { readonly [M in keyof AgentMethods]: Rule<M> } = {
   'login.set': 'idempotent',
   'logs.read': 'readOnly',
   'maintenance.hold': 'idempotent',
+  'routine.postpone': 'idempotent',
   'member.remove': unsafeUnlessDryRun,
   'member.replace': unsafeUnlessDryRun,
   'node.dependents': 'readOnly',

@@ -15,13 +15,18 @@ type Consent = Pick<RunChangeOptions, 'yes' | 'confirm'>;
  */
 export function isConfirmedByFlags({ name }: Confirmation, { yes = false, confirm }: Consent): boolean {
   if (name === undefined) return yes;
-  if (confirm !== undefined && confirm !== name) throw wrongName(`--confirm ${confirm}`, name);
+  refuseWrongName(confirm, name);
   if (!yes || confirm !== undefined) return yes;
   throw new Failure({
     exit: 'usage',
     what: 'this command requires the cluster name in addition to --yes',
     ...needsNameAdvice({ cluster: name }),
   });
+}
+
+/** @param confirm the value of `--confirm` */
+export function refuseWrongName(confirm: string | undefined, name: string): void {
+  if (confirm !== undefined && confirm !== name) throw wrongName(`--confirm ${confirm}`, name);
 }
 
 /**

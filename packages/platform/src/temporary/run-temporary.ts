@@ -42,11 +42,12 @@ export async function runTemporaryProgram(
 /** Like `runTemporaryProgram`, but also kills the program if it stops making progress. */
 export async function runWithStallTimeout(
   launcher: LauncherConfig,
-  program: Omit<TemporaryProgram, 'signal' | 'watch'>,
+  program: Omit<TemporaryProgram, 'watch'>,
   watch: StallWatchdog = new StallWatchdog(),
 ): Promise<ProgramResult> {
   const stalled = new AbortController();
-  const run = runTemporaryProgram(launcher, { ...program, watch, signal: stalled.signal });
+  const signal = AbortSignal.any([stalled.signal, program.signal ?? stalled.signal]);
+  const run = runTemporaryProgram(launcher, { ...program, watch, signal });
   const result = await watch.during(run, () => stalled.abort());
   if (result.kind === 'exited' || !stalled.signal.aborted) return result;
   return {

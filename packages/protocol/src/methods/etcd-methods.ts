@@ -158,6 +158,15 @@ export const etcdMethods = defineMethods({
     result: z.strictObject({ defragmenting: z.boolean() }),
   },
   /**
+   * Interrupts routine tests and comparisons, and postpones them and scheduled snapshots for `forMs`. Each call replaces
+   * the previous one, so 0 resumes them.
+   */
+  'routine.postpone': {
+    roles: ['coordinator'],
+    params: z.strictObject({ forMs: z.int().min(0).max(announceMsMax) }),
+    result: z.strictObject({}),
+  },
+  /**
    * Stops etcd and quarantines the data directory. Fails unless the data was created by the bootstrap identified by
    * `bootstrapId`.
    */

@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { RoutineWork } from '../../../host/routine-work.js';
 import { cluster, member, observed, testMemberId } from '../../plan/testdata/observed-states.js';
 import { KeyComparison } from './key-comparison.js';
 import { VoteRecords } from './vote-records.js';
@@ -42,7 +43,12 @@ function fakeComparison(hashes: readonly string[], watchedMs = 100_000, dbSizeBy
   const clock = { monotonicMs: () => nowMs, sleep: async () => {} };
   const records = new VoteRecords({ paths: {} } as never);
   const independent = new Set(nodes.map(testMemberId));
-  const keys = new KeyComparison({ connectEtcd, clock, log: { info() {}, warn() {} } } as never, records);
+  const routine = new RoutineWork(clock);
+  const keys = new KeyComparison(
+    { connectEtcd, clock, log: { info() {}, warn() {} } } as never,
+    records,
+    routine,
+  );
   // The other members were started a minute ago.
   nowMs = watchedMs;
   const poll = (change = {}) =>
@@ -61,7 +67,7 @@ function fakeComparison(hashes: readonly string[], watchedMs = 100_000, dbSizeBy
     }
     return poll(change);
   };
-  return { keys, poll, watch, hashCalls, records, independent, versions };
+  return { keys, poll, watch, hashCalls, records, independent, versions, routine };
 }
 const settled = () => new Promise((resolve) => setTimeout(resolve, 20));
 
@@ -200,4 +206,15 @@ test('equal pages neither end a CORRUPT alarm nor outvote the version that has a
   poll(alarmed);
   await nextTurn();
   expect(poll(alarmed).kind).toBe('unclear');
+});
+
+test('a restore interrupts and postpones a routine comparison, but not a requested one', async () => {
+  const { keys, poll, watch, routine } = fakeComparison(['aaa'], 7 * 3_600_000, 2 ** 31);
+  poll();
+  routine.postpone(3_600_000);
+  await watch();
+  expect(keys.matchedMs).toBe(Number.NEGATIVE_INFINITY);
+  const result = keys.request();
+  await watch();
+  expect(await result).toBe('equal');
 });

@@ -13,6 +13,7 @@ import { compareMembers, extraTimeoutMsForSize } from '@etcd-agent/etcd';
 import { trackGarbageBytes } from '@etcd-agent/platform';
 import { hashCheckDbBytesMax } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
+import type { RoutineWork } from '../../../host/routine-work.js';
 import { type HashComparisonInput, hashComparisonPair } from '../../plan/hash-comparison-pair.js';
 import type { HashFacts } from '../../plan/observed-state.js';
 import { countVotes, groupByHash } from '../../plan/repair/count-votes.js';
@@ -67,6 +68,7 @@ export class KeyComparison {
   constructor(
     private readonly host: Pick<AgentHost, 'clock' | 'connectEtcd' | 'log'>,
     private readonly records: VoteRecords,
+    private readonly routine: RoutineWork,
   ) {
     this.finishedMs = this.nowMs;
   }
@@ -101,9 +103,12 @@ export class KeyComparison {
     const reasons = { copy: this.records.copy?.file, isDisputed: dispute !== undefined };
     const isFullDue = this.fullSchedule.isDue(observed, reasons, this.nowMs);
     if (this.running || this.nowMs < this.notBeforeMs) return known;
+    const isRoutine = alarms.length === 0 && !isFullDue && this.onResult === undefined;
+    const signal = isRoutine ? this.routine.signal() : undefined;
+    if (signal?.aborted) return known;
     const healthy = voters.filter((id) => cluster.healthy.includes(id));
     const read: Round['read'] = async (ids) => {
-      const hashes = await this.read(ids, observation, credentials, alarms.length > 0);
+      const hashes = await this.read(ids, observation, credentials, alarms.length > 0, signal);
       return hashes instanceof Error ? hashes : groupByHash(hashes);
     };
     const round = { voters, healthy, read, findIndependent };
@@ -197,6 +202,7 @@ export class KeyComparison {
     observation: ClusterObservation,
     credentials: Credentials,
     isAlarmed: boolean,
+    signal: AbortSignal | undefined,
   ): Promise<readonly MemberHash[] | Error> {
     const opened: EtcdAdmin[] = [];
     try {
@@ -224,7 +230,10 @@ export class KeyComparison {
       const hashes = await compareMembers(members, {
         method,
         needsHistory: isAlarmed,
-        onRead: trackGarbageBytes,
+        onRead(bytes) {
+          trackGarbageBytes(bytes);
+          signal?.throwIfAborted();
+        },
       });
       const details = {
         nodes: queried.map(({ node }) => node),

@@ -15,6 +15,8 @@ it('starts a recovery only if it is confirmed, and never for --dry-run or --resu
     yes: true,
     confirm: 'c1',
   };
+  await expect(recoverHandler(fake.context, { ...flags, confirm: 'c2' })).rejects.toThrow('not the name');
+  expect(fake.nodes[0].snapshotContents).toEqual([]);
   await recoverHandler(fake.context, { ...flags, dryRun: true });
   await recoverHandler(fake.context, { ...flags, resume: true });
   await expect(recoverHandler(fake.context, { ...flags, confirm: undefined })).rejects.toThrow(

@@ -12,6 +12,8 @@ import { fetchSurvivorSnapshots } from '../../../operations/recovery/lost-quorum
 import { gradeRecovery } from '../../../operations/recovery/lost-quorum/plan/recovery-grade.js';
 import { recoverChange } from '../../../operations/recovery/lost-quorum/recover-change.js';
 import { runChange } from '../../../operations/runner/run-change.js';
+import { runRestore } from '../../../operations/runner/run-restore.js';
+import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { readRecoveryGrade } from '../../../store/state/recovery-files.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { recoveryPlanText, recoveryReviewDocument, survivorSnapshotNotes } from './recover-view.js';
@@ -26,11 +28,13 @@ export async function recoverHandler(
 ): Promise<CommandView> {
   // If no recovery is unfinished, this sends the current configuration to the nodes that the last one left out.
   if (flags.resume) return resumeRestore(context, flags.timeoutMs, `${coordinator()} recover`);
-  const outcome = await runChange(context, recoverChange(context, flags), {
-    ...flags,
-    preview: (plan, { cluster, source }) =>
-      'takePart' in plan ? recoveryPlanText(cluster.topology.name, plan, source) : '',
-  });
+  const outcome = await runRestore(context, loggedActions.recover, flags, (recovering) =>
+    runChange(recovering, recoverChange(recovering, flags), {
+      ...flags,
+      preview: (plan, { cluster, source }) =>
+        'takePart' in plan ? recoveryPlanText(cluster.topology.name, plan, source) : '',
+    }),
+  );
   const { plan, observed, steps } = outcome;
   const { cluster, source } = observed;
   const { name } = cluster.topology;

@@ -86,6 +86,14 @@ describe('on a running cluster with a scheduled snapshot', () => {
     expect(fake.running).toEqual(originalData);
   });
 
+  it('a wrong --confirm is refused before any snapshot is copied', async () => {
+    for (const command of [restore, undo])
+      await expect(command({ confirm: 'c2' })).rejects.toThrow(
+        'not the name of this cluster (c1); nothing was changed',
+      );
+    expect(fake.nodes[1].snapshotContents).toEqual([]);
+  });
+
   it('restores a damaged database only by name and with --skip-hash-check', async () => {
     fake.nodes[0].amend('snapshot.check', damagedDatabase);
     await expect(restore()).rejects.toThrow('a zeroed page');

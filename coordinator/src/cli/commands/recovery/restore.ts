@@ -50,6 +50,7 @@ import { resumeRestoreChange } from '../../../operations/recovery/from-snapshot/
 import { undoRestoreChange } from '../../../operations/recovery/from-snapshot/undo-change.js';
 import { fetchSurvivorSnapshots } from '../../../operations/recovery/lost-quorum/fetch-survivors.js';
 import { declinedFailure, runChange } from '../../../operations/runner/run-change.js';
+import { runRestore } from '../../../operations/runner/run-restore.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { unfinishedMigration } from '../../../store/state/migration-record.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
@@ -61,10 +62,11 @@ import { withQuotaCheck } from './restore-quota.js';
 import { nothingToResumeView, restoredClusterView, restorePlanText, undoPlanText } from './restore-view.js';
 import { gradedResultView } from './salvage-view.js';
 
-export async function restoreHandler(
-  context: CommandContext,
-  given: CliOptions<'restore'>,
-): Promise<CommandView> {
+export function restoreHandler(context: CommandContext, flags: CliOptions<'restore'>): Promise<CommandView> {
+  return runRestore(context, loggedActions.restore, flags, (restoring) => restore(restoring, flags));
+}
+
+async function restore(context: CommandContext, given: CliOptions<'restore'>): Promise<CommandView> {
   if (given.resume) return resumeRestore(context, given.timeoutMs);
   if (given.until !== undefined) {
     // The snapshot is optional here, so a trailing word is one only if it cannot be a node name.
@@ -276,10 +278,14 @@ function missingSnapshotArgument(): Failure {
   });
 }
 
-export async function restoreUndoHandler(
+export function restoreUndoHandler(
   context: CommandContext,
   flags: CliOptions<'restore undo'>,
 ): Promise<CommandView> {
+  return runRestore(context, loggedActions.restoreUndo, flags, (restoring) => undoRestore(restoring, flags));
+}
+
+async function undoRestore(context: CommandContext, flags: CliOptions<'restore undo'>): Promise<CommandView> {
   const { unsupported } = flags;
   if (unsupported.length > 0)
     throw new Failure({
