@@ -246,6 +246,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/restore-by-hand.test.ts': 80,
   'test/integration/restore-faults.test.ts': 80,
   'test/integration/restore-locks.test.ts': 50,
+  'test/integration/restore-precedence.test.ts': 25,
   'test/integration/restore-routes.test.ts': 90,
   'test/integration/restore-transfer.test.ts': 35,
   'test/integration/restore-version.test.ts': 140,

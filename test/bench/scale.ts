@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { runProgram, sleep, type TestNode, waitFor } from '../support/index.js';
 import { ensurePrerequisite } from '../tools/tools.js';
 import { etcdctl } from '../worlds/history/archived-cluster.js';
-import { eventLines } from '../worlds/loopback/agent-record.js';
+import { eventLines, latestEventSequence } from '../worlds/loopback/agent-record.js';
 import { measureRebuild, measureRecover } from './support/disasters.js';
 import { keyPrefix, LoadedCluster, operationMsMax } from './support/loaded-cluster.js';
 import { measureSeconds, restoreByScript, restoreWithTool } from './support/manual-restore.js';
@@ -22,7 +22,17 @@ interface Floors {
   readonly script: number;
 }
 
-const allCases = ['routine', 'keys', 'until', 'latest', 'file', 'undo', 'recover', 'rebuild'] as const;
+const allCases = [
+  'routine',
+  'keys',
+  'until',
+  'latest',
+  'busy',
+  'file',
+  'undo',
+  'recover',
+  'rebuild',
+] as const;
 type Case = (typeof allCases)[number];
 
 const usage = `npm run bench -- scale [options]
@@ -32,6 +42,7 @@ const usage = `npm run bench -- scale [options]
                       routine   snapshots, data log, data restore --until and restart; ignores --link
                       keys      data restore --from latest, of 100 keys
                       until, latest, file, undo   that form of restore; undo includes file
+                      busy      restore --until during a scheduled snapshot; includes latest
                       recover   requires 3 members
                       rebuild   installs an S3 server
   --link fast|slow  slow limits the coordinator's connections to 20 Mbit/s and a 100 ms round trip (fast)
@@ -110,7 +121,7 @@ async function measureFloors({ cluster }: LoadedCluster): Promise<Floors> {
 
 async function* measureCases(loaded: LoadedCluster, floors: Floors): AsyncGenerator<ScaleRow> {
   const { file, bytes, script } = floors;
-  if (isSelected('routine', 'keys', 'until', 'latest')) yield* measureWithArchive(loaded, floors);
+  if (isSelected('routine', 'keys', 'until', 'latest', 'busy')) yield* measureWithArchive(loaded, floors);
   if (isSelected('file', 'undo')) {
     await removeQuarantines(loaded);
     yield rowOf('restore FILE', await restore(loaded, file), script, 1.05 * bytes);
@@ -133,8 +144,11 @@ async function* measureWithArchive(loaded: LoadedCluster, floors: Floors): Async
   if (isSelected('routine')) yield* measureRoutine(loaded, floors);
   else await enableArchive(loaded);
   // Each restore starts a history, whose first snapshots must not compete with the next case.
-  let histories = 1;
-  const waitUntilIdle = () => waitForEvent(loaded, 'a test replay of', 'every', histories);
+  let since = cluster.nodes.map(() => 0);
+  const startHistory = () => {
+    since = cluster.nodes.map((node) => latestEventSequence(node));
+  };
+  const waitUntilIdle = () => waitForEvent(loaded, 'a test replay of', 'every', since);
   await waitUntilIdle();
   await etcdctl(cluster, 'put', '/later', '2');
   const before = String((await etcdctl(cluster, 'del', '--prefix', deletedPrefix)).header.revision - 1);
@@ -149,13 +163,21 @@ async function* measureWithArchive(loaded: LoadedCluster, floors: Floors): Async
       ...rowOf('restore --until', await restore(loaded, '--until', before), floors.script),
       ratioMax: 3.5,
     };
-    histories += 1;
+    startHistory();
   }
-  if (isSelected('latest')) {
+  if (isSelected('latest', 'busy')) {
     await removeQuarantines(loaded);
     await waitUntilIdle();
     yield { ...rowOf('restore latest', await restore(loaded, 'latest'), floors.script), ratioMax: 3 };
-    histories += 1;
+    startHistory();
+  }
+  if (isSelected('busy')) {
+    await removeQuarantines(loaded);
+    // The hosts take their first snapshots in turn.
+    await waitForEvent(loaded, 'a test restore took', 'some', since);
+    const revision = String((await etcdctl(cluster, 'put', '/later', '3')).header.revision);
+    yield rowOf('--until in a snapshot', await restore(loaded, '--until', revision), floors.script);
+    startHistory();
   }
   if (!isSelected('file', 'undo', 'recover', 'rebuild')) return;
   await waitUntilIdle();
@@ -216,8 +238,14 @@ function enableArchive(loaded: LoadedCluster): Promise<unknown> {
   return loaded.apply({ snapshots: { every: '24h', keep: 1, continuous: true } });
 }
 
-function waitForEvent({ cluster }: LoadedCluster, text: string, where: 'some' | 'every', times = 1) {
-  const hasEvent = (node: TestNode) => eventLines(node).filter((line) => line.includes(text)).length >= times;
+function waitForEvent(
+  { cluster }: LoadedCluster,
+  text: string,
+  where: 'some' | 'every',
+  since: readonly number[] = [],
+) {
+  const hasEvent = (node: TestNode, at: number) =>
+    eventLines(node, since[at]).some((line) => line.includes(text));
   return waitFor(text, () => cluster.nodes[where](hasEvent), 3 * operationMsMax, 250);
 }
 

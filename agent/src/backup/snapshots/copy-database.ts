@@ -18,6 +18,8 @@ import type { SnapshotStore } from './snapshot-store.js';
 const triesMax = 5;
 const retryMs = 1_000;
 const chunkBytes = 1024 * 1024;
+/** etcd finds the checksum only after a whole number of these blocks. */
+const blockBytes = 512;
 
 /**
  * Copies the database into the snapshot store. Throws a `busy` Fault if the database keeps changing, or a `failed`
@@ -89,5 +91,6 @@ async function copyOneTransaction(
   const checksum = hash.copy().digest();
   await growing.append(checksum);
   if (before !== (await lastTransaction(readAt))) return undefined;
-  return { bytes: bytes + checksum.length, sha256: hash.update(checksum).digest('hex'), seal: 'right' };
+  const seal = bytes % blockBytes === 0 ? 'right' : 'wrong';
+  return { bytes: bytes + checksum.length, sha256: hash.update(checksum).digest('hex'), seal };
 }
