@@ -119,7 +119,21 @@ describe.runIf(needs('s3'))(`etcd ${version}`, () => {
     const copy = join(cluster.dir, 'lost.db');
     await cluster.must(['snapshot', 'save', copy, '--data-dir', current.dataDir, '--etcd', current.etcd]);
     expect(readFileSync(copy).includes('/app/lost0')).toBe(true);
-    expectExit(await cluster.coordinator(['restore', copy, '--dry-run']), 0);
+    const plan = await cluster.must(['restore', copy, '--dry-run']);
+    expect(plan.stdout).not.toContain('no member address');
+  });
+
+  test('if all members are down, recover does not promise that starting them loses nothing', async () => {
+    await cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);
+    await Promise.all([reverted, lagging].map(powerOff));
+    await boot(lagging, 'patient');
+    const outcome = await cluster.coordinator(['recover', '--dry-run']);
+    await boot(reverted, 'impatient');
+    await cluster.must(['heal', 'resume']);
+    await write('kept', 1);
+    expectExit(outcome, 6, 'to keep the writes on etcd2');
+    expect(outcome.stdout).toContain('its raft log has forked');
+    expect(outcome.stdout).not.toContain('no data loss');
   });
 
   test('its replacement keeps its data, and its archive restarts with a new snapshot', async () => {

@@ -26,10 +26,14 @@ export function recoveryRefusedView(
   switch (plan.kind) {
     case 'start':
       return {
-        document: { ...recoveryDocument(cluster, plan), start: plan.intact },
+        document: {
+          ...recoveryDocument(cluster, plan),
+          start: plan.intact,
+          ...(plan.fork && { fork: plan.fork }),
+        },
         table: `${startText(cluster, plan)}\n\n${survivorTable(plan)}`,
         exit: 'refused',
-        notes: startNotes(plan),
+        notes: plan.fork === undefined ? startNotes(plan) : forkNotes(plan),
       };
     case 'silent':
       return {
@@ -70,8 +74,13 @@ function slowNodes({ silent }: ObservedDisks): string[] {
 
 function startText(
   cluster: string,
-  { intact, voters }: Extract<QuorumRecoveryDecision, { kind: 'start' }>,
+  { intact, voters, fork }: Extract<QuorumRecoveryDecision, { kind: 'start' }>,
 ): string {
+  if (fork !== undefined)
+    return [
+      `Cluster ${cluster} lost its quorum, and its raft log has forked: ${fork}.`,
+      'Starting the members keeps the writes of only one side.',
+    ].join('\n');
   const names = intact.map(({ node }) => node).join(', ');
   const allRun = intact.every(({ runs }) => runs);
   return [
@@ -89,6 +98,12 @@ function startNotes({ intact }: Extract<QuorumRecoveryDecision, { kind: 'start' 
       ? commands
       : intact.slice(0, 1).map(({ node }) => refusalAdvice.memberUnhealthy({ node }).next);
   return [...next.map(nextStep), `then: ${coordinator()} status`];
+}
+
+function forkNotes({ dataDirs }: ObservedDisks): OutputNote[] {
+  return dataDirs.map((dataDir) =>
+    nextStep(`to keep the writes on ${dataDir.node}, ${restoreCopiesAdvice([dataDir])}`),
+  );
 }
 
 export function recoveryDocument(cluster: string, plan: RecoveryReport) {

@@ -5,6 +5,7 @@ import { historyIdOf } from '@etcd-agent/protocol';
 import { Failure } from '../../../base/failure.js';
 import { type HostSurvey, surveyHosts } from '../../backup/salvage/survey-hosts.js';
 import type { RestoreFacts } from '../from-snapshot/plan/plan-restore.js';
+import { findFork } from './find-fork.js';
 import type { RecoveryContext } from './observe.js';
 import type { RecoveryInputs } from './plan/inputs.js';
 import {
@@ -48,6 +49,8 @@ export async function chooseSource(
     prepareSource(context, facts, requireRecoveryReport(cluster.topology.name, decision), survey);
 
   const withoutSalvage = planQuorumRecovery(disks);
+  if (withoutSalvage.kind === 'start')
+    return prepare({ ...withoutSalvage, fork: await findFork(context, links, disks) }, undefined);
   let survey = needsSurvey(disks, cluster.topology.snapshots?.continuous === true)
     ? await runSurvey()
     : undefined;

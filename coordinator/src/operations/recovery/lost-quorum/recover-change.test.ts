@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { interruptRollback } from '../from-snapshot/testing/restores.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
-import { clusterWithoutQuorum, recovery } from './testing/lost-quorum.js';
+import { addArchive, clusterWithoutQuorum, recovery } from './testing/lost-quorum.js';
 
 it('refuses a cluster that has a quorum, even if TLS errors hide it', async () => {
   const fake = await FakeCluster.create();
@@ -39,4 +39,16 @@ it("asks for the cluster's name, and refuses if the survivor loses entries durin
   expect(change.outline(plan, observed).confirmation?.name).toBe('c1');
   fake.nodes[0].log.committed -= 1;
   await expect(fake.plan(change)).rejects.toThrow('changed after the plan');
+});
+
+it.each([
+  ['agree', 2, undefined],
+  ['have forked', 3, expect.stringContaining('different committed entries at raft index 100')],
+])('finds out that the logs of the stopped members %s', async (_, term, fork) => {
+  const fake = await FakeCluster.create();
+  for (const node of fake.nodes) node.isRunning = false;
+  fake.nodes[1].log.term = 3;
+  addArchive(fake.nodes[0], 100);
+  addArchive(fake.nodes[1], 100, term);
+  expect((await fake.plan(recovery(fake))).plan).toMatchObject({ kind: 'start', fork });
 });

@@ -7,6 +7,7 @@
  * - A survivor has every write that was acknowledged before it last served a linearizable read.
  * - A survivor is missing at least the entries between its last kept index and the highest index seen on any member.
  */
+import { compareRaftPositions } from '@etcd-agent/etcd';
 import type { ObservedNode, ReportedDisk } from './inputs.js';
 import { compareDecimalStrings, type SurvivingMember } from './survivors.js';
 
@@ -25,17 +26,38 @@ export interface DataLossEstimate {
     | undefined;
   /** The number of log entries past the survivor's commit index that recovery discards, as a decimal string. */
   readonly unconfirmed: string;
+  /** Set if every voter's WAL is readable, and the recovery keeps the one that ends last. */
+  readonly coversAllWals?: true;
 }
 
 export function estimateDataLoss(
   survivor: SurvivingMember,
   nodes: readonly ObservedNode[],
 ): DataLossEstimate {
+  const missing = missingFrom(survivor, nodes);
   return {
     kept: keptOf(survivor),
-    missing: missingFrom(survivor, nodes),
+    missing,
     unconfirmed: String(positive(BigInt(survivor.lastIndex) - BigInt(survivor.keptIndex))),
+    ...(missing === undefined && coversAllWals(survivor, nodes) && { coversAllWals: true }),
   };
+}
+
+function coversAllWals(
+  { members, keptIndex, lastTerm, report: { served } }: SurvivingMember,
+  nodes: readonly ObservedNode[],
+): boolean {
+  if (served !== null && compareDecimalStrings(keptIndex, served.index) < 0) return false;
+  const kept = { term: lastTerm, index: keptIndex };
+  const covered = nodes.flatMap((node) => {
+    // A WAL that etcd rejects, or whose last record is torn, may have had more entries.
+    if (node.kind !== 'reported' || node.damage?.kind === 'startsFail') return [];
+    const { data } = node.report;
+    if (data.kind !== 'wal' || data.end.kind !== 'read' || data.end.torn) return [];
+    const end = { term: data.end.lastTerm, index: data.end.lastIndex };
+    return compareRaftPositions(end, kept) <= 0 ? [data.memberId] : [];
+  });
+  return members.every(({ id, role }) => role !== 'voter' || covered.includes(id));
 }
 
 function keptOf({
@@ -101,7 +123,9 @@ export function describeDataLoss({
   return [keptSentence(survivor.node, losses), ...furtherSentences(survivor, losses)];
 }
 
-function keptSentence(node: string, { kept }: DataLossEstimate): string {
+function keptSentence(node: string, { kept, coversAllWals }: DataLossEstimate): string {
+  if (coversAllWals)
+    return `Every voter's WAL is readable, and none ends later than the one on ${node}, so there is no sign of lost writes.`;
   return 'before' in kept
     ? `All writes acknowledged before ${kept.before} (${node}'s clock) are kept. An unknown number of later writes may be lost.`
     : `The recovery point is unknown: ${kept.notKnown}. Any acknowledged write may be lost.`;

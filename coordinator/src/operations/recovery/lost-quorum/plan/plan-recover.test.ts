@@ -9,7 +9,7 @@ import {
   recoveryInputs,
   unreachableNode,
 } from '../testing/reports.js';
-import { describeDataLoss } from './data-loss.js';
+import { describeDataLoss, describeDataLoss } from './data-loss.js';
 import type { RecoveryInputs } from './inputs.js';
 import { isRecoveryPlanStillValid, planQuorumRecovery, type QuorumRecoveryDecision } from './plan-recover.js';
 
@@ -264,6 +264,17 @@ describe('the potential data loss', () => {
       missing: undefined,
       unconfirmed: '0',
     });
+  });
+
+  it.each([
+    ['no WAL ends later', {}, 'no sign of lost writes'],
+    ['a WAL has another entry', { more: 1 }, 'unknown number'],
+    ['a WAL is gone', 'wiped', 'unknown number'],
+  ] as const)('takes the WALs of damaged databases into account if %s', (_, disk, text) => {
+    const damage = { kind: 'database', reason: 'page 3', override: '' } as const;
+    const others = [reachableNode(1, 3, {}), reachableNode(2, 3, disk)].map((node) => ({ ...node, damage }));
+    const { chosen } = recovery(recoveryInputs([reachableNode(0, 3, { servedIndex: 100 }), ...others]));
+    expect(describeDataLoss(chosen)).toEqual([expect.stringContaining(text)]);
   });
 
   it('has no time bound if no read was recorded or the data is older than that read', () => {

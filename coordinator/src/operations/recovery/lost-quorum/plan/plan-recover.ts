@@ -54,8 +54,13 @@ export interface ObservedDisks {
 
 export type QuorumRecoveryDecision =
   | { readonly kind: 'quorum'; readonly through: readonly string[] }
-  /** A majority of the voters still have their data, so starting them restores quorum without data loss. */
-  | ({ readonly kind: 'start'; readonly intact: readonly Startable[] } & ObservedDisks)
+  /** A majority of the voters still have their data, so starting them restores quorum. */
+  | ({
+      readonly kind: 'start';
+      readonly intact: readonly Startable[];
+      /** Evidence that the logs contradict each other, so that a start loses writes. */
+      readonly fork?: string | undefined;
+    } & ObservedDisks)
   | ({
       readonly kind: 'silent';
       readonly missing: readonly string[];

@@ -93,14 +93,16 @@ export function withSurveyedIndex(
 
 /** Explains why the hosts' logs were not used, if they cannot be. */
 export function logWarnings({ sources, canReplay }: SalvageInputs): string[] {
-  const decision = salvage.planSalvage(sources, { entries: 'none' });
-  if (decision.kind === 'forked') {
-    const names = decision.between.map(({ owner, name }) => `${name} on ${owner}`).join(' and ');
-    return [
-      `${names} have different committed entries at raft index ${decision.index}, so no logs are combined`,
-    ];
-  }
+  const fork = describeFork(sources);
+  if (fork !== undefined) return [`${fork}, so no logs are combined`];
   return canReplay ? [] : ['a replay needs etcd 3.4 or later on every host, so no logs are combined'];
+}
+
+export function describeFork(sources: salvage.SalvageSources): string | undefined {
+  const decision = salvage.planSalvage(sources, { entries: 'none' });
+  if (decision.kind !== 'forked') return undefined;
+  const names = decision.between.map(({ owner, name }) => `${name} on ${owner}`).join(' and ');
+  return `${names} have different committed entries at raft index ${decision.index}`;
 }
 
 function usablePlans(inputs: RecoveryInputs, { sources, canReplay }: SalvageInputs): salvage.SalvagePlan[] {

@@ -32,9 +32,9 @@ export async function recoveryContext(fake: FakeCluster, options: Options = {}):
 }
 
 /** Gives the node a snapshot at raft index 30, and an archived log that continues it up to `last`. */
-export function addArchive(node: FakeNode, last: number): void {
+export function addArchive(node: FakeNode, last: number, term = 2): void {
   const owner = node.nodeAddress.name;
-  const runs = [{ after: 20, last, committed: last, terms: [{ index: last, term: 2 }], checksums: [] }];
+  const runs = [{ after: 20, last, committed: last, terms: [{ index: last, term }], checksums: [] }];
   const log = { kind: 'archive', owner, name: 'log', runs, knownIndex: last, clusterIds: [], damage: [] };
   const base = {
     kind: 'snapshot',
