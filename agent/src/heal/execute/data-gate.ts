@@ -52,6 +52,8 @@ export class DataGate {
     spec: MemberSpec,
     stoppedPid?: number,
   ): Promise<DataPermit<RequestedReason>> {
+    if (reason === 'restore' || reason === 'restoreUndo')
+      await this.parts.observer.database.forgetReplacedData();
     const stored = await this.storedFacts(spec);
     let decision = decideDataUse(reason, findHazards(stored));
     let database: DatabaseFacts | undefined;

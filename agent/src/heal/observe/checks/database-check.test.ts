@@ -113,3 +113,11 @@ test("the operator's override is kept while the database is damaged", async () =
   await database.run(dir, 60_000);
   expect(await database.observe(dir, stopped, undefined)).toMatchObject({ kind: 'overridden' });
 });
+
+test('the damage of a database that a recovery has replaced is not reported when etcd starts', async () => {
+  const { dir, database, onDoubt } = setUp(async () => ({ kind: 'damaged', reason: 'page 5' }));
+  await database.run(dir, 60_000);
+  await database.forgetReplacedData();
+  await database.observe(dir, observed().service, 7);
+  expect(onDoubt).not.toHaveBeenCalled();
+});

@@ -160,6 +160,12 @@ export class DatabaseCheck {
     this.runningVerdict = undefined;
   }
 
+  /** Also discards the service manager's verdict, which remains if the agent did not see the last etcd process. */
+  async forgetReplacedData(): Promise<void> {
+    this.forget();
+    await this.takeServiceVerdict().catch(ignoreErrors(FileError));
+  }
+
   private async reportVerdictOfStart(): Promise<void> {
     const own = this.scan?.verdict;
     this.forget();
