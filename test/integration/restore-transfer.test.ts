@@ -193,7 +193,7 @@ if (group === 'lost link') {
         await start('undo', ...confirmed).ended,
         0,
         'Put the previous data back',
-        'the revision moved backward',
+        'the revision may have moved backward',
       );
       expect(await value()).toBe('later');
     },

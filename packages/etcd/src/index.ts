@@ -104,6 +104,7 @@ export {
   memberRemovalEntry,
   replayBlocker,
   replayMemberName,
+  salvageMemberName,
 } from './history/raft-append.js';
 export {
   decodeRevisionSamples,

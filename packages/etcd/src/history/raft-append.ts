@@ -5,6 +5,8 @@ import { describeKnownMinors, type EtcdVersion, featuresOf, isKnownMinor } from 
 
 /** The name of the temporary member. No node can have it, so it identifies a replayed snapshot. */
 export const replayMemberName = '_replay';
+/** The member's name in the result of an offline salvage, whose data can be from any cluster. */
+export const salvageMemberName = '_salvage';
 
 /** Returns the reason why this version cannot replay the log, if there is one. */
 export function replayBlocker(version: EtcdVersion): string | undefined {

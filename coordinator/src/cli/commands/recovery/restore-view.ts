@@ -111,7 +111,9 @@ export function restoredClusterView(
         (note) => !String(note).includes(rerunAdvice),
       ),
       ...(record.revisions?.repeated === true
-        ? [`the revision moved backward: restart ${watchingClientsText} now, including any that kept running`]
+        ? [
+            `the revision may have moved backward: restart ${watchingClientsText} now, including any that kept running`,
+          ]
         : []),
       ...(missed.length === 0
         ? []

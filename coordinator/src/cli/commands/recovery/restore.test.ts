@@ -1,7 +1,11 @@
 /** Checks that a dry run changes nothing and never resumes an unfinished operation. */
+
 import { randomUUID } from 'node:crypto';
+import { resolve } from 'node:path';
+import { linuxFiles } from '@etcd-agent/platform';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { silentContext } from '../../../base/context.js';
+import { localDisk } from '../../../base/local-disk.js';
 import { pointInTimeAuditAliases } from '../../../operations/backup/history/point-in-time.js';
 import { RestoreChange } from '../../../operations/recovery/from-snapshot/restore-change.js';
 import {
@@ -17,6 +21,7 @@ import {
   originalData,
 } from '../../../operations/recovery/testing/fake-cluster.js';
 import { snapshotContent } from '../../../operations/recovery/testing/fake-node.js';
+import { replaceDuringTest } from '../../../operations/recovery/testing/test-state.js';
 import { runChange } from '../../../operations/runner/run-change.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { bootstrappedTestCluster } from '../../../testing/fake-agents.js';
@@ -92,6 +97,42 @@ describe('on a running cluster with a scheduled snapshot', () => {
         'not the name of this cluster (c1); nothing was changed',
       );
     expect(fake.nodes[1].snapshotContents).toEqual([]);
+  });
+
+  it('does not attribute a salvaged snapshot to another cluster', async () => {
+    const salvaged = fake.nodes[0].store('salvaged');
+    const members = [{ name: '_salvage', peerURLs: ['https://127.0.0.1:1'] }];
+    fake.nodes[0].amend('snapshot.describe', { backend: { revision: '50', members } });
+    for (const node of fake.nodes) node.isRunning = false;
+    const { table } = await restore({ dryRun: true, snapshot: `etcd0:${salvaged.name}` });
+    expect(table).toContain('does not name its cluster');
+    expect(table).not.toContain('another cluster');
+  });
+
+  describe('if the working directory has an entry named latest', () => {
+    let shown: string[];
+    beforeEach(() => {
+      const { stateDir, terminal } = fake.context;
+      const { stat } = linuxFiles;
+      replaceDuringTest(localDisk.files, { stat: (path) => stat(resolve(stateDir, path)) });
+      shown = [];
+      terminal.show = (line) => void shown.push(line);
+    });
+
+    it.each([
+      ['using the file ./latest', undefined],
+      ['ignoring the file ./latest', { kind: 'end', typed: 'end' }],
+    ] as const)('warns that it is %s', async (warning, until) => {
+      await fake.cluster.state.write('not a snapshot', 'latest');
+      await expect(restore({ snapshot: 'latest', until })).rejects.toThrow();
+      expect(shown.join()).toContain(warning);
+    });
+
+    it('ignores a directory', async () => {
+      await fake.cluster.state.write('text', 'latest', 'notes');
+      await restore({ snapshot: 'latest' });
+      expect(fake.running).toEqual(onEveryNode('backup'));
+    });
   });
 
   it('restores a damaged database only by name and with --skip-hash-check', async () => {

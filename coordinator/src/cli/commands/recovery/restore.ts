@@ -1,6 +1,5 @@
 /** `coordinator restore` replaces the cluster's data with a snapshot, and `restore undo` moves the previous data back. */
 
-import { existsSync } from 'node:fs';
 import { nextStep } from '../../../base/advice/next-step.js';
 import {
   coordinator,
@@ -25,8 +24,14 @@ import {
   type WritesAfterSnapshot,
 } from '../../../operations/backup/history/writes-after-snapshot.js';
 import { refuseDamagedDatabase } from '../../../operations/backup/snapshots/snapshot-defects.js';
-import type { SnapshotRequest } from '../../../operations/backup/snapshots/sources/plan/snapshot-argument.js';
-import { withSnapshotArgument } from '../../../operations/backup/snapshots/sources/resolve-snapshot.js';
+import {
+  isLatestAlias,
+  type SnapshotRequest,
+} from '../../../operations/backup/snapshots/sources/plan/snapshot-argument.js';
+import {
+  isLocalFile,
+  withSnapshotArgument,
+} from '../../../operations/backup/snapshots/sources/resolve-snapshot.js';
 import type { OpenSnapshot } from '../../../operations/recovery/from-snapshot/pipeline/open-snapshot.js';
 import { withOpenSnapshot } from '../../../operations/recovery/from-snapshot/pipeline/open-snapshot.js';
 import {
@@ -100,7 +105,7 @@ async function restoreSnapshot(
   const cluster = await openCluster(context.stateDir);
   const record = flags.dryRun ? await readRecordForRestore(cluster) : await readClusterRecord(cluster.state);
   const { argument } = request;
-  const alias = /^(s3:)?latest$/.test(argument) && !existsSync(argument) ? argument : undefined;
+  const alias = isLatestAlias(argument) && !(await isLocalFile(argument)) ? argument : undefined;
   // By now, the alias may refer to another snapshot, or the node that stores the snapshot may be unreachable.
   if (alias !== undefined && (await isInterrupted(cluster.state, alias))) {
     context.terminal.show(

@@ -9,6 +9,7 @@ import { localTimeText, type PointInTime } from '../../../base/point-in-time.js'
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { parseSnapshotArgument } from '../snapshots/sources/plan/snapshot-argument.js';
+import { isLocalFile } from '../snapshots/sources/resolve-snapshot.js';
 import type { SnapshotSource } from '../snapshots/sources/snapshot-source.js';
 import { withTemporarySnapshot } from '../snapshots/sources/snapshot-source.js';
 import { type PointInTimeRequest, withAdvice } from './failures.js';
@@ -144,6 +145,10 @@ async function replay(
     argument ?? 'latest',
     cluster.nodeAddresses.map(({ name }) => name),
   );
+  if (argument !== undefined && parsed.kind !== 'file' && (await isLocalFile(argument)))
+    context.terminal.show(
+      `warning: ignoring the file ./${argument}, because a replay starts from a snapshot on a host or in the bucket`,
+    );
   if (parsed.kind === 'bucket') return replayFromBucket(context, cluster, connections, request, parsed.name);
   const hasBucket = argument === undefined && cluster.topology.snapshots?.s3 !== undefined;
   if (hasBucket && until.kind === 'end' && connections.failures.length > 0)

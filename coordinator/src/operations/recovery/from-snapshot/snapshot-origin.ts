@@ -1,7 +1,14 @@
 /** Warns if the snapshot to restore is from another cluster or history. */
 
 import type { EtcdAdmin, EtcdConnection } from '@etcd-agent/etcd';
-import { agentKeyPrefix, EtcdError, hashAtRevision, prefixRange, replayMemberName } from '@etcd-agent/etcd';
+import {
+  agentKeyPrefix,
+  EtcdError,
+  hashAtRevision,
+  prefixRange,
+  replayMemberName,
+  salvageMemberName,
+} from '@etcd-agent/etcd';
 import type { SnapshotContent } from '@etcd-agent/protocol';
 import { dbLoadMsPerByte } from '@etcd-agent/protocol';
 import { system } from '../../../base/system.js';
@@ -42,6 +49,13 @@ export async function observeSnapshotOrigin(
   // addresses in the snapshot to determine whether it came from this cluster.
   if (same === undefined && isSnapshotFromCluster(backend, cluster.nodeAddresses))
     return { losses: [], warnings: [] };
+  if (same === undefined && backend.members.some(({ name }) => name === salvageMemberName))
+    return {
+      losses: [
+        'a salvaged snapshot does not name its cluster: make sure that the data directory was from this one',
+      ],
+      warnings: [],
+    };
   const warning =
     same === undefined
       ? 'no member address in the snapshot matches these nodes: the snapshot is from another cluster, or predates an address change'

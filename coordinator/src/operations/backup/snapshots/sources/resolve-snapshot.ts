@@ -16,7 +16,7 @@ import { readDecryptionKeys } from './decryption-keys.js';
 import { locateSnapshotInBucket } from './locate-in-bucket.js';
 import { locateSnapshotOnAgent } from './locate-on-agent.js';
 import type { LocatedSnapshot } from './located-snapshot.js';
-import { parseSnapshotArgument, type SnapshotRequest } from './plan/snapshot-argument.js';
+import { isLatestAlias, parseSnapshotArgument, type SnapshotRequest } from './plan/snapshot-argument.js';
 import { backupReadFailure } from './read-failure.js';
 import type { SnapshotSource } from './snapshot-source.js';
 import { locatedSource } from './snapshot-source.js';
@@ -37,7 +37,11 @@ export async function withSnapshotArgument<T>(
     return use(locatedSource(context, located));
   };
   const nodes = cluster.nodeAddresses.map(({ name }) => name);
-  const exists = (await localDisk.files.stat(argument)).kind !== 'missing';
+  const exists = await isLocalFile(argument);
+  if (exists && isLatestAlias(argument))
+    context.terminal.show(
+      `warning: using the file ./${argument}; for the newest backup, run the command in another directory`,
+    );
   const parsed = exists ? ({ kind: 'file' } as const) : parseSnapshotArgument(argument, nodes);
   if (parsed.kind === 'agent')
     return withAgentSnapshots(cluster, async (found) =>
@@ -54,6 +58,12 @@ export async function withSnapshotArgument<T>(
     if (error instanceof DamagedSnapshotFailure) await revokeVerification(cluster.state, path);
     throw error;
   }
+}
+
+/** A directory does not hide the snapshot with its name. */
+export async function isLocalFile(argument: string): Promise<boolean> {
+  const { kind } = await localDisk.files.stat(argument);
+  return kind !== 'missing' && kind !== 'directory';
 }
 
 const magic = 'age-encryption.org/';

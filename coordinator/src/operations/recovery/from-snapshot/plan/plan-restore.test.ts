@@ -125,6 +125,12 @@ describe('a restore', () => {
     expect(restores(facts({ snapshot, allowNoChecksum: true })).nodes).toHaveLength(3);
   });
 
+  it('does not say that an unchanged revision goes back', () => {
+    expect(restores(facts({ bumpRevision: 20 })).warnings).toEqual([
+      expect.stringContaining('the revision stays at 120'),
+    ]);
+  });
+
   it("raises the revision above every member's or, if the revision will decrease, warns which clients to stop", () => {
     const snapshot = { ...facts().snapshot, isKubernetes: true };
     const raised = restores(facts());

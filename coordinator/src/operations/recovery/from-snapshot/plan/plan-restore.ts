@@ -291,10 +291,10 @@ function revisionDecreaseWarning(
   revision: string,
   bumpRevision: number,
 ): string {
-  const to =
-    snapshot.content === undefined
-      ? `may drop below ${highest}`
-      : `goes back from ${highest} to ${BigInt(revision) + BigInt(bumpRevision)}`;
+  const restored = String(BigInt(revision) + BigInt(bumpRevision));
+  let to = `goes back from ${highest} to ${restored}`;
+  if (snapshot.content === undefined) to = `may drop below ${highest}`;
+  else if (restored === highest) to = `stays at ${highest}, so clients will not notice if any keys differ`;
   const why = canBump
     ? 'omit --bump-revision to avoid this'
     : 'raising the revision requires etcd 3.4.27+, 3.5.10+ or 3.6+';

@@ -106,5 +106,5 @@ export function revisionHistoryAfterRestore(
 export const watchingClientsText =
   'Kubernetes API servers, Patroni, and any other clients that watch or cache keys';
 
-/** Warning shown before the confirmation prompt if the revision will move backward. */
-export const stopWatchersWarning = `The revision will move backward. First stop ${watchingClientsText}.\n`;
+/** Warning shown before the confirmation prompt if the revision may move backward. */
+export const stopWatchersWarning = `The revision may move backward. First stop ${watchingClientsText}.\n`;

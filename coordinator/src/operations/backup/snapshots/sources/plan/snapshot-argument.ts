@@ -32,3 +32,7 @@ export function parseSnapshotArgument(argument: string, nodes: readonly string[]
   // Also accept an object's file name, as other S3 clients show it.
   return { kind: 'bucket', name: argument.slice(bucketScheme.length).replace(/\.db\.age$/, '') };
 }
+
+export function isLatestAlias(argument: string): boolean {
+  return argument === 'latest' || argument === `${bucketScheme}latest`;
+}
