@@ -93,9 +93,13 @@ test('if two of three databases are damaged, status advises recover, which uses 
     nodes: broken.map(({ name }) => name),
     action: { command: expect.stringMatching(/ recover$/) },
   });
+  const countDoubts = () => broken.map((node) => node.agentLog().split('not known to be sound').length);
+  const doubts = countDoubts();
   const recovered = await cluster.coordinator(['recover', '--yes', '--confirm', 'test']);
   expect(recovered.code, describeOutcome(recovered)).toBe(0);
+  expect(recovered.stderr.match(/Inspect the data on every node: done/g)).toHaveLength(1);
   await world.waitUntilHealthy(60_000);
+  expect(countDoubts(), "the replaced databases' damage is not logged again").toEqual(doubts);
   for (const node of nodes) expect(await keysOn(node)).toBe(keyCount);
 });
 

@@ -8,6 +8,7 @@ import { rerunCommand, rerunCommandWithoutDryRun } from '../../../base/advice/su
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
+import { withRoutineWorkPostponed } from '../../../cluster/agents/agent-lease.js';
 import { formatPointInTime } from '../../../operations/backup/history/point-in-time.js';
 import { withKeyRestoreSource } from '../../../operations/data/history/key-source.js';
 import { parseEscapedKey } from '../../../operations/data/keys/key-text.js';
@@ -29,10 +30,16 @@ import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
 import { dataRestoreObjects } from './data-restore-objects.js';
 
-export async function dataRestoreHandler(
+export function dataRestoreHandler(
   context: CommandContext,
   flags: CliOptions<'data restore'>,
 ): Promise<CommandView> {
+  // With --revision, the keys come from etcd and not from an agent.
+  if (flags.dryRun || flags.revision !== undefined) return restoreData(context, flags);
+  return withRoutineWorkPostponed(context, (restoring) => restoreData(restoring, flags));
+}
+
+async function restoreData(context: CommandContext, flags: CliOptions<'data restore'>): Promise<CommandView> {
   const { prefix = '', exact, from, revision, until, deleted, overwrite } = flags;
   limitHeapGrowth();
   if (flags.only.length > 0 && !flags.objects)

@@ -9,7 +9,7 @@ import {
   recoveryInputs,
   unreachableNode,
 } from '../testing/reports.js';
-import { describeDataLoss, describeDataLoss } from './data-loss.js';
+import { describeDataLoss } from './data-loss.js';
 import type { RecoveryInputs } from './inputs.js';
 import { isRecoveryPlanStillValid, planQuorumRecovery, type QuorumRecoveryDecision } from './plan-recover.js';
 
