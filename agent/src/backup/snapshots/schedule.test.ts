@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { snapshotReserveBytes } from '@etcd-agent/protocol';
 import { expect, test } from 'vitest';
+import { RoutineWork } from '../../heal/observe/checks/routine-work.js';
 import { Loop } from '../../host/loop.js';
-import { RoutineWork } from '../../host/routine-work.js';
 import { BackupNode, testedContent } from '../testing/backup-node.js';
 import { createFile } from '../testing/data-files.js';
 import { SnapshotSchedule } from './schedule.js';
@@ -182,14 +182,14 @@ test('the first snapshot after a restore ignores the restored lock, and keeps th
 test('an interrupted test is not a failure, and is repeated once the postponement has expired', async () => {
   const { node, snapshots, routine, schedule, uploads, poll } = await setUp();
   snapshots.takeScheduled = async () => {
-    routine.postpone(1_000);
+    routine.postpone(30_000);
     throw new TestInterruptedError(node.addSnapshot({ name: 'new.snapshot.db', verified: null }));
   };
   snapshots.testScheduled = async (snapshot) =>
     (await snapshots.store()).markVerified(snapshot, testedContent, snapshot.at);
   await poll();
   expect([await poll(), uploads, (await schedule.view())?.last]).toEqual([['old', 'new'], [], null]);
-  node.nowMs += 1_000;
+  node.nowMs += 30_000;
   expect([await poll(), uploads]).toEqual([['new'], ['new.snapshot.db']]);
 });
 

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { RoutineWork } from '../../../host/routine-work.js';
 import { cluster, member, observed, testMemberId } from '../../plan/testdata/observed-states.js';
 import { KeyComparison } from './key-comparison.js';
+import { RoutineWork } from './routine-work.js';
 import { VoteRecords } from './vote-records.js';
 
 const nodes = [0, 1, 2];

@@ -13,13 +13,13 @@ import { compareMembers, extraTimeoutMsForSize } from '@etcd-agent/etcd';
 import { trackGarbageBytes } from '@etcd-agent/platform';
 import { hashCheckDbBytesMax } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
-import type { RoutineWork } from '../../../host/routine-work.js';
 import { type HashComparisonInput, hashComparisonPair } from '../../plan/hash-comparison-pair.js';
 import type { HashFacts } from '../../plan/observed-state.js';
 import { countVotes, groupByHash } from '../../plan/repair/count-votes.js';
 import type { Credentials } from '../cluster/etcd-clients.js';
 import type { ClusterObservation } from '../cluster/observe-cluster.js';
 import { FullComparisonSchedule } from './full-comparison-schedule.js';
+import type { RoutineWork } from './routine-work.js';
 import type { VoteRecords } from './vote-records.js';
 
 /** Timeout for computing one member's keyspace hash, before the time for its size. */

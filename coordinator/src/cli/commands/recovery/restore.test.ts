@@ -1,6 +1,7 @@
 /** Checks that a dry run changes nothing and never resumes an unfinished operation. */
 
 import { randomUUID } from 'node:crypto';
+import { mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { linuxFiles } from '@etcd-agent/platform';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -129,7 +130,7 @@ describe('on a running cluster with a scheduled snapshot', () => {
     });
 
     it('ignores a directory', async () => {
-      await fake.cluster.state.write('text', 'latest', 'notes');
+      mkdirSync(resolve(fake.context.stateDir, 'latest'));
       await restore({ snapshot: 'latest' });
       expect(fake.running).toEqual(onEveryNode('backup'));
     });

@@ -3,14 +3,15 @@ import { FakeCluster } from '../testing/fake-cluster.js';
 import { observeDisks } from './observe.js';
 import { clusterWithoutQuorum, recoveryContext } from './testing/lost-quorum.js';
 
-const observe = async (fake: FakeCluster) => observeDisks(await recoveryContext(fake));
+const observe = async (fake: FakeCluster, giveUp: string[] = []) =>
+  observeDisks(await recoveryContext(fake, { giveUp }));
 
 it('notices a running etcd on each node whose agent is unreachable, even if its TLS handshake fails', async () => {
   const fake = await FakeCluster.create();
   for (const node of fake.nodes) node.isAgentUp = false;
   fake.tlsFailures.add(fake.nodes[1]);
   fake.nodes[2].powerOff();
-  expect(await observe(fake)).toMatchObject({
+  expect(await observe(fake, ['etcd0', 'etcd1', 'etcd2'])).toMatchObject({
     nodes: [true, true, false].map((etcdAnswers) => ({ kind: 'silent', etcdAnswers })),
     reads: ['etcd0'],
   });
