@@ -52,7 +52,6 @@ export async function diskReport(node: string, host: AgentHost, healer: Healer):
       ? ({ kind: 'none', why: 'this agent has no data directory configured yet' } as const)
       : readData(host, spec, responds),
     spec === undefined ? [] : findQuarantines(host, spec),
-    responds ? confirmLastRead(healer) : undefined,
   ]);
   const paused = memory.pause !== undefined && Date.parse(memory.pause.until) > host.clock.now().getTime();
   return {
@@ -71,12 +70,21 @@ export async function diskReport(node: string, host: AgentHost, healer: Healer):
 }
 
 /**
- * Polls the cluster so that the report includes the latest successful linearizable read. The agent records a read
- * only after two later polls have confirmed the member's raft index (see served-reads.ts). Without a quorum,
- * each poll waits for its timeout.
+ * Makes the report include the latest successful linearizable read. The agent records a read only after two later polls
+ * have confirmed the member's raft index (see served-reads.ts), and the healing loop's polls are slow without a quorum.
  */
-async function confirmLastRead(healer: Healer): Promise<void> {
-  for (let polls = 0; polls < 2 && healer.served.hasUnconfirmedRead(); polls++) await healer.assess();
+async function confirmLastRead(
+  { clock, services }: AgentHost,
+  { served }: Healer,
+  admin: EtcdAdmin,
+): Promise<void> {
+  for (let polls = 0; polls < 2; polls++) {
+    const started = { at: clock.now(), fromMs: clock.monotonicMs() };
+    const service = await services.observe();
+    const pid = 'pid' in service ? service.pid : undefined;
+    const status = await admin.status().catch(ignoreErrors(EtcdError));
+    served.add({ status, list: undefined }, pid, { ...started, untilMs: clock.monotonicMs() });
+  }
 }
 
 async function queryEtcd(host: AgentHost, spec: MemberSpec, healer: Healer): Promise<DiskReport['etcd']> {
@@ -91,6 +99,7 @@ async function queryEtcd(host: AgentHost, spec: MemberSpec, healer: Healer): Pro
       () => false,
     );
     const [status, members] = await Promise.all([admin.status(), admin.memberList({ linearizable: false })]);
+    await confirmLastRead(host, healer, admin);
     const { raftAppliedIndex, raftIndex } = status;
     // The read could outlast an election, but not an outage that the healing loop has already observed.
     const isQuorumLost =

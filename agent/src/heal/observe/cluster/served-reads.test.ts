@@ -102,16 +102,3 @@ it("a read is not combined with another member's raft index", () => {
   for (const ms of [2_000, 3_000]) served.add(own(9, false), 7, from(ms));
   expect(served.last()).toBeUndefined();
 });
-
-it.each([
-  ['after two polls', 7, [true, false]],
-  ['once etcd has restarted', 8, [false, false]],
-])('the last read before an outage needs no further poll %s', (_, pid, expected) => {
-  const served = new ServedReadTracker(undefined);
-  served.add(own(5, true), 7, from(1_000));
-  const unconfirmed = [2_000, 3_000].map((ms) => {
-    served.add(own(5, false), pid, from(ms));
-    return served.hasUnconfirmedRead();
-  });
-  expect(unconfirmed).toEqual(expected);
-});

@@ -40,12 +40,11 @@ export class ServedReadTracker {
    * was not running.
    */
   add(
-    own: EndpointObservation | undefined,
+    own: Pick<EndpointObservation, 'status' | 'list'> | undefined,
     pid: number | undefined,
     { at, fromMs, untilMs }: ObservationTimes,
   ): void {
     if (pid === undefined || this.indexedRead?.pid !== pid) this.indexedRead = undefined;
-    if (this.read?.pid !== pid) this.read = undefined;
     // Polls can overlap, so use this result only if its poll started after the previous poll finished.
     if (this.indexedRead !== undefined && fromMs >= this.indexedRead.untilMs) {
       this.known = {
@@ -63,11 +62,6 @@ export class ServedReadTracker {
       this.indexedRead = { ...this.read, index, untilMs };
     }
     if (own?.list !== undefined) this.read = { memberId, at: at.toISOString(), pid, untilMs };
-  }
-
-  /** Whether further polls could still confirm a later read than `last`. */
-  hasUnconfirmedRead(): boolean {
-    return this.read !== undefined && this.read.at !== this.known?.at;
   }
 
   last(): ServedRead | undefined {
