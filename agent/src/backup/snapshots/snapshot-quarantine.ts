@@ -88,11 +88,12 @@ async function replayCopy(
     } finally {
       await etcd.kill();
     }
-    const { sha256 } = await store.verify(part);
+    const digest = await store.verify(part);
+    const { sha256 } = digest;
     const known = await store.find(sha256);
     if (known !== undefined) return known;
     const name = `aside-${sha256.slice(0, 12)}.snapshot.db`;
-    return await store.add(part, { name, at: clock.now().toISOString(), origin: 'received' }, sha256);
+    return await store.add(part, { name, at: clock.now().toISOString(), origin: 'received' }, sha256, digest);
   } finally {
     await files
       .remove(part)
