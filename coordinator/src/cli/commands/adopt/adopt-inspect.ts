@@ -30,6 +30,9 @@ import { renderTable } from '../../output/table.js';
 import { sanitizeForTerminal } from '../../output/terminal-text.js';
 import { foreignConnectionFromFlags } from './foreign-connection.js';
 
+const stackedLimit =
+  "kubeadm's stacked etcd cannot be adopted; to move to an external etcd, follow docs/guides/migrate.md#kubeadm";
+
 export async function adoptInspectHandler(
   context: CommandContext,
   options: CliOptions<'adopt inspect'>,
@@ -45,6 +48,9 @@ export async function adoptInspectHandler(
   );
   const facts = { ...cluster, hosts: agents.kind === 'asked' ? agents.hosts : [] };
   const inspection = planInspection(facts);
+  const blocker = inspection.findings.some(({ id }) => id === 'stackedControlPlane')
+    ? stackedLimit
+    : undefined;
 
   const counts = findingSeverities.map(
     (severity) => `${inspection.findings.filter((each) => each.severity === severity).length} ${severity}`,
@@ -55,12 +61,12 @@ export async function adoptInspectHandler(
   if (write !== undefined) {
     const name = agents.kind === 'asked' ? agents.cluster : `etcd-${facts.clusterId.slice(0, 8)}`;
     const draft = draftTopology(facts, inspection.members, name);
-    await writeTopology(write, renderTopology(draft, facts.clusterId), force);
+    await writeTopology(write, renderTopology(draft, facts.clusterId, blocker), force);
     topology = { file: write, omitted: draft.omitted };
     notes.push(
       `wrote ${write}${draft.omitted.length > 0 ? '; its comments list what it cannot express' : ''}`,
     );
-    if (agents.kind === 'skipped' && agents.isStateMissing)
+    if (agents.kind === 'skipped' && agents.isStateMissing && blocker === undefined)
       notes.push(
         nextStep(
           `to inspect the hosts too: ${coordinator()} init -f ${shellQuote(write)}; ${coordinator()} install --package FILE; then run this command again with --force`,
@@ -69,7 +75,7 @@ export async function adoptInspectHandler(
   }
   return {
     document: { kind: 'Inspection', ...inspectionDocument(facts, inspection), topology },
-    table: inspectionText(facts, inspection),
+    table: [blocker, inspectionText(facts, inspection)].filter(Boolean).join('\n\n'),
     exit: inspection.exit,
     notes,
   };

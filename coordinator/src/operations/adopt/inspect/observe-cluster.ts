@@ -64,7 +64,7 @@ export async function observeCluster(
   );
   const authQuery = best.isHealthy ? orError(client.isAuthEnabled()) : null;
   const quotaBytes = best.quotaBytes ?? effectiveQuota({});
-  const [isAuthEnabled, users, alarms, stores, isUncompacted] = await Promise.all([
+  const [isAuthEnabled, users, alarms, stores, isUncompacted, stackedMembers] = await Promise.all([
     authQuery,
     // The user queries also go through raft, so they are sent only if users have an effect.
     authQuery?.then((isEnabled) => (isEnabled === true ? orError(client.users()) : null)) ?? null,
@@ -81,6 +81,7 @@ export async function observeCluster(
           client.range({ ...range, revision, countOnly: true, serializable: true }),
         ),
       ),
+    orError(findStackedMembers(client, members)),
   ]).finally(() => client.close());
   const served = stores.find((store) => store.kind === 'served');
   return {
@@ -90,6 +91,7 @@ export async function observeCluster(
     ports,
     alarms: alarms instanceof EtcdError ? null : alarms,
     isHistoryUncompacted: isUncompacted === true,
+    stackedMembers: stackedMembers instanceof EtcdError ? [] : stackedMembers,
     etcdctlVariables: connection.etcdctlVariables,
     authentication: isAuthEnabled === true ? 'enabled' : isAuthEnabled === false ? 'disabled' : 'unknown',
     users: users instanceof EtcdError ? null : users,
@@ -98,6 +100,23 @@ export async function observeCluster(
       keys: served?.keys ?? null,
     },
   };
+}
+
+/** kubeadm names a member after its node, and the kubelet mirrors each static pod as `NAME-NODE`. */
+async function findStackedMembers(
+  client: ReturnType<typeof openForeignClient>,
+  members: ClusterFacts['members'],
+): Promise<string[]> {
+  const hasPod = async (name: string): Promise<boolean> => {
+    const from = Buffer.from(`/registry/pods/kube-system/${name}`);
+    return (
+      (await client.range({ from, end: new Uint8Array(), countOnly: true, serializable: true })).count > 0
+    );
+  };
+  const stacked: string[] = [];
+  for (const { name } of members)
+    if ((await hasPod(`etcd-${name}`)) && (await hasPod(`kube-apiserver-${name}`))) stacked.push(name);
+  return stacked;
 }
 
 /** Chooses the cluster that most endpoints belong to; in a tie, the first. Prefers a healthy member's list. */

@@ -10,12 +10,17 @@ import { parseTopology } from '../../../store/topology/read.js';
 import type { TopologyDraft } from './plan/draft-topology.js';
 
 /** Throws Failure if the result is not a valid topology, for example because a member has no usable address. */
-export function renderTopology({ document, authorities, omitted }: TopologyDraft, clusterId: string): string {
+export function renderTopology(
+  { document, authorities, omitted }: TopologyDraft,
+  clusterId: string,
+  blocker?: string,
+): string {
   const list = (title: string, lines: readonly string[]) =>
     lines.length === 0 ? [] : ['', title, ...lines.map((line) => `  - ${line}`)];
   const comments = [
     `${inspectedClusterComment(clusterId)} Use it with init and install to inspect the hosts.`,
-    'Then run adopt take to put that cluster under management. bootstrap always creates a new, empty cluster.',
+    blocker ??
+      'Then run adopt take to put that cluster under management. bootstrap always creates a new, empty cluster.',
     ...list('The cluster uses these CAs, which adopt take keeps trusting:', authorities),
     ...list('Not expressed in this file:', omitted),
   ];

@@ -40,6 +40,13 @@ export function* evaluateCluster(facts: InspectionFacts, members: Members): Gene
     yield* health(facts, member);
     yield* version(facts, member);
     yield* names(member, members);
+    // An agent sees the manifests themselves, while a mirror pod can be stale.
+    if (member.etcd === undefined && facts.stackedMembers?.includes(member.name))
+      yield inspectionFinding(
+        'stackedControlPlane',
+        member.label,
+        `the static pod etcd-${member.name} runs next to kube-apiserver`,
+      );
   }
   const versions = new Set(members.flatMap(({ endpoint }) => endpoint?.version ?? []));
   if (versions.size > 1)

@@ -48,6 +48,8 @@ export interface ClusterFacts {
   readonly ports: readonly TlsPortFacts[];
   readonly alarms: readonly Alarm[] | null;
   readonly isHistoryUncompacted?: boolean;
+  /** The members whose Kubernetes node has static pods for both etcd and kube-apiserver, according to the keys. */
+  readonly stackedMembers?: readonly string[];
   readonly etcdctlVariables?: readonly string[] | undefined;
   readonly authentication: 'enabled' | 'disabled' | 'unknown';
   /** Null unless authentication is enabled and the credentials have the root role. */

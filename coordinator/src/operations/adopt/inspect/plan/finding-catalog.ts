@@ -170,7 +170,7 @@ const catalog = {
   stackedControlPlane: [
     'warning',
     'etcd-agent cannot manage this member: kubeadm rewrites its manifest and certificates on upgrades, and changes the membership on join and reset.',
-    'Keep managing it with kubeadm, or move Kubernetes to an external etcd cluster.',
+    'Keep managing it with kubeadm, or move Kubernetes to an external etcd cluster: see docs/guides/migrate.md#kubeadm.',
   ],
   noServiceManager: [
     'warning',
