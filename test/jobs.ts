@@ -195,7 +195,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/inspect.test.ts': 60,
   'test/integration/install-packages.test.ts': 10,
   'test/integration/kube-apiserver.test.ts': 120,
-  'test/integration/kubernetes-undo.test.ts': 250,
+  'test/integration/kubernetes-undo.test.ts': 360,
   'test/integration/namespace-restore.test.ts': 35,
   'test/integration/large-history.test.ts': 160,
   'test/integration/live.test.ts': 30,

@@ -165,9 +165,7 @@ describe.runIf(needs('root', 'kube-apiserver'))('kube-apiserver', { timeout: lif
 
       const log = await world.must('coordinator data log /registry/configmaps/shop/');
       expectExit(log, 0, 'to undo the delete of configmap/shop/item-');
-      await world.must(
-        `${/^to undo [^:]+: (.* data restore .* --deleted [\d-]+)$/m.exec(log.stderr)![1]} --yes`,
-      );
+      await world.must(`${/^to undo [^:]+: (.* data restore .* --deleted .*)$/m.exec(log.stderr)![1]} --yes`);
       expect(await objects()).toEqual(before);
       await world.expectWritesAndCompaction();
     });

@@ -1,6 +1,9 @@
 /** Undoes deletions under a real API server and the controller manager that carried them out. The tests run in order. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { expectExit, type RunningProgram, sleep } from '../support/index.js';
+import { repoRoot } from '../support/programs.js';
 import { rotatingSample } from '../support/rotation.js';
 import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
@@ -9,12 +12,14 @@ import {
   helmDrivers,
   installApplications,
   startRoutineWork,
+  startTurnover,
   teams,
 } from '../worlds/kubernetes/applications.js';
+import { kubeadmBinary, kubernetesVersion } from '../worlds/kubernetes/binary.js';
 import { ControlPlane } from '../worlds/kubernetes/control-plane.js';
 import { crdManifest, manifest, password, serviceManifest } from '../worlds/kubernetes/manifests.js';
 
-const sampledTest = testSampler(6);
+const sampledTest = testSampler(4);
 
 /** `data log` joins deletions that are up to 5 s apart, and samples the time. */
 const separationMs = 8_000;
@@ -27,6 +32,7 @@ const expireLease = `kubectl patch -n kube-system lease kube-controller-manager 
 
 let plane: ControlPlane;
 let routineWork: RunningProgram;
+let turnover: RunningProgram;
 let separation: Promise<unknown> | undefined;
 let discovery: Promise<unknown> | undefined;
 const before = new Map<string, { kinds: string; objects: string[] }>();
@@ -71,11 +77,11 @@ async function deleteSeparately(script: string) {
   return revision;
 }
 
-/** Expects exactly one delete in `data log` after the revision, and runs its undo. */
-async function pasteUndo(after: number, subject: string | RegExp, flags = '') {
+/** Expects exactly one delete in `data log` after the revision, apart from the turnover, and runs its undo. */
+async function pasteUndo(after: number, subject: string | RegExp, edit = (command: string) => command) {
   const log = await plane.must('coordinator data log /registry/');
   const rows = [...log.stdout.matchAll(/^\S* +(\d+)\S* +delete +\S+ +(.*)$/gm)].filter(
-    ([, revision]) => Number(revision) > after,
+    ([, revision, roots]) => Number(revision) > after && !/^[\w.]+\/ci\//.test(roots!),
   );
   expect
     .soft(
@@ -86,8 +92,9 @@ async function pasteUndo(after: number, subject: string | RegExp, flags = '') {
   expect(log.stdout).not.toMatch(/\/events\/|update .*\/registry\/leases/);
   const undo = new RegExp(`^to undo .* at revision ${rows[0]?.[1]}: (.*)$`, 'm');
   expect(log.stderr).toMatch(undo);
-  const { stdout, stderr } = await plane.must(`${undo.exec(log.stderr)![1]} ${flags} --yes`);
+  const { stdout, stderr } = await plane.must(`${edit(undo.exec(log.stderr)![1]!)} --yes`);
   expect(stderr + stdout).not.toMatch(new RegExp(`${password}|busy/`));
+  expect(stderr + stdout).not.toMatch(/^restore .* ci\//m);
   return (stderr + stdout).replace(/ +/g, ' ');
 }
 
@@ -102,9 +109,25 @@ describe.runIf(hasTools)('Kubernetes', () => {
     await plane.start();
     await installApplications(plane);
     routineWork = startRoutineWork(plane);
+    turnover = startTurnover(plane);
     await deleteSeparately(
       'kubectl delete secret -A --field-selector metadata.name=leaked,metadata.namespace!=default',
     );
+  });
+
+  test("a Deployment's undo restores neither a revoked binding nor the turnover since then", async () => {
+    await plane.eventually(`kubectl get handles -n ci | grep -E 'run-([6-9]|[0-9]{2})'`);
+    await remember('blog');
+    await deleteSeparately('kubectl delete clusterrolebinding revoked');
+    const revision = await deleteSeparately(
+      `kubectl delete deploy web -n blog; ${untilGone('-n blog rs,pods')}`,
+    );
+    expect(await pasteUndo(revision, /^deployment.apps\/blog\/web \(/)).toContain('\n2 objects restored');
+    await expectRestored('blog');
+    expect(await output('kubectl get clusterrolebindings')).not.toContain('revoked');
+    // A later test undoes this.
+    await remember('edge');
+    await deleteSeparately('kubectl delete svc gateway -n edge');
   });
 
   test('the printed undo restores the objects of a CRD that was installed again, and their dependents', async () => {
@@ -118,12 +141,13 @@ describe.runIf(hasTools)('Kubernetes', () => {
     await expectRestored('bank');
   });
 
-  test('one undo reverts delete -f with CRDs and cluster roles', async () => {
+  test('one undo reverts delete -f with CRDs and cluster roles, and binds a retained volume again', async () => {
     await remember('monitoring', 'alerts,probes,crd,clusterroles,clusterrolebindings');
     const revision = await deleteSeparately(`kubectl delete -f monitoring.yaml --ignore-not-found
       ${untilGone('-n monitoring rs,pods')}`);
-    await pasteUndo(revision, /monitoring\/operator.* and \d more/);
+    await pasteUndo(revision, /monitoring\/operator.* and \d+ more/);
     await expectRestored('monitoring');
+    await plane.eventually('[ $(kubectl get -n monitoring pv/metrics pvc/metrics | grep -c Bound) = 2 ]');
   });
 
   test('one undo restores several namespaces, and each of 250 Services gets endpoints', async () => {
@@ -135,24 +159,19 @@ describe.runIf(hasTools)('Kubernetes', () => {
     for (const team of teams) await expectRestored(team);
   });
 
-  const owners = [
-    { what: 'a Deployment', root: 'deployment.apps/blog/web', dependents: 'rs,pods' },
-    {
-      what: 'a StatefulSet that owns its claim',
-      root: 'statefulset.apps/queue/broker',
-      dependents: 'pvc,pods,controllerrevisions',
-    },
-    { what: 'a Service', root: 'service/edge/gateway', dependents: 'endpointslices' },
-  ];
-  for (const { what, root, dependents } of owners)
-    sampledTest(`one undo restores ${what} with its dependents`, async () => {
-      const [kind, namespace, name] = root.split('/') as [string, string, string];
-      await remember(namespace);
-      const revision = await deleteSeparately(`kubectl delete ${kind} ${name} -n ${namespace}
-      ${untilGone(`-n ${namespace} ${dependents}`)}`);
-      await pasteUndo(revision, new RegExp(`^${root} \\(\\d+ objects\\)`));
-      await expectRestored(namespace);
-    });
+  test('turnover does not displace the undo of an earlier deletion', async () => {
+    const { stdout, stderr } = await plane.must('coordinator data log /registry/ --limit 5');
+    expect(stdout).toContain('service/edge/gateway');
+    expect(stderr).toContain('to undo the delete of service/edge/gateway at');
+  });
+
+  sampledTest('one undo restores a StatefulSet with the claim that it owns', async () => {
+    await remember('queue');
+    const revision = await deleteSeparately(`kubectl delete sts broker -n queue
+      ${untilGone('-n queue pvc,pods,controllerrevisions')}`);
+    await pasteUndo(revision, /^statefulset.apps\/queue\/broker \(/);
+    await expectRestored('queue');
+  });
 
   sampledTest('one undo reverts a prune', async () => {
     await remember('gitops');
@@ -180,6 +199,38 @@ describe.runIf(hasTools)('Kubernetes', () => {
       expect(await output(`kubectl get cm wiki -n ${namespace} -o jsonpath={.data.version}`)).toBe('3');
     },
   );
+
+  test('a release from before encryption returns as deployed after a long uninstall, also by name', async () => {
+    await remember('legacy');
+    const uninstall = (seconds: number) => `helm uninstall legacy -n legacy --wait &
+      until kubectl get cm legacy -n legacy -o yaml | grep -q deletionTimestamp; do sleep 0.5; done
+      sleep ${seconds}; kubectl patch cm legacy -n legacy -p '{"metadata":{"finalizers":null}}'; wait $!`;
+    const revision = await deleteSeparately(uninstall(10));
+    await pasteUndo(
+      revision,
+      /^helm-release\/legacy\/legacy, configmap/,
+      (undo) => `${undo} --confirm playground`,
+    );
+    expect(await output('helm status legacy -n legacy')).toContain('STATUS: deployed');
+    await deleteSeparately(uninstall(0));
+    await plane.must(
+      'coordinator data restore --objects --only helm-release/legacy/legacy --yes --confirm playground',
+    );
+    expect(await output('helm status legacy -n legacy')).toContain('STATUS: deployed');
+    await expectRestored('legacy');
+  });
+
+  test('an undo warns of an encrypted Secret that is still terminating, and its advice saves it', async () => {
+    await remember('vault');
+    const revision = await deleteSeparately(
+      'kubectl delete -n vault secret/guarded cm/settings --wait=false',
+    );
+    const printed = await pasteUndo(revision, /^configmap\/vault\/settings \(/);
+    await plane.must(
+      `${/secret\/vault\/guarded .* may be terminating.*: (.*)/.exec(printed)![1]} --yes --confirm playground`,
+    );
+    await expectRestored('vault');
+  });
 
   test('one undo saves a claim and a volume that are still terminating', async () => {
     await remember('files');
@@ -209,7 +260,9 @@ describe.runIf(hasTools)('Kubernetes', () => {
       cascade: { kind: 'namespace', name: 'shop' },
     });
     await compact();
-    const printed = await pasteUndo(revision, /^namespace\/shop\b/, '--only namespace/shop');
+    const printed = await pasteUndo(revision, /^namespace\/shop\b/, (undo) =>
+      undo.replace(/ --only (?!namespace)\S+/g, ''),
+    );
     discovery = sleep(discoveryMs);
     await expectRestored('shop');
     expect(printed).toContain('secret/default/leaked not selected');
@@ -217,6 +270,18 @@ describe.runIf(hasTools)('Kubernetes', () => {
     expect(printed).toContain('admin: default/squatter has node port 30081');
     expect(printed).toContain('cache: volume scratch was deleted');
     expect(printed).not.toContain('volume retained');
+  });
+
+  test('the command by name restores an object from the archive, after a typo and although it exists again', async () => {
+    const log = await plane.must('coordinator data log /registry/ --limit 1');
+    const byName = /by name: (.*) KIND\S+$/m.exec(log.stderr)![1];
+    const typo = await plane.run(`${byName} svc/edge/gateway --yes`);
+    expectExit(typo, 1, '--only service/edge/gateway --dry-run');
+    await plane.create([serviceManifest('namespace: edge, name: gateway')]);
+    const kept = await plane.must(`${byName} Services/edge/gateway --yes`);
+    await plane.must('kubectl delete svc gateway -n edge');
+    await plane.must(`${/delete it, and then run: (.*)/.exec(kept.stderr)![1]} --yes`);
+    await expectRestored('edge');
   });
 
   sampledTest('--crd alone finds the latest deletion in the archive, and restores the CRD too', async () => {
@@ -265,6 +330,8 @@ describe.runIf(hasTools)('Kubernetes', () => {
 
   test('later, the UIDs still match, the claims are Bound, and intended deletions stand', async () => {
     routineWork.kill('SIGKILL');
+    turnover.kill('SIGKILL');
+    expect((await lines('kubectl get pods,handles -n ci -o name')).length).toBeOneOf([2, 3, 4]);
     expectExit(
       await plane.run('coordinator data restore --namespace shopp --yes'),
       1,
@@ -284,6 +351,41 @@ describe.runIf(hasTools)('Kubernetes', () => {
       )
       .toEqual([expect.stringContaining('cache Lost')]);
     expect(await output('kubectl get secrets -A')).not.toContain('leaked');
+  });
+
+  test('adopt inspect states first that a stacked etcd cannot be adopted, without any agent', async () => {
+    const variables = await output('coordinator env');
+    const inspect = () =>
+      plane.run(`${variables}\ncoordinator --state none adopt inspect --write stacked.yaml --force`);
+    const spec = 'spec: { containers: [{ name: main, image: pause }] }';
+    await plane.create([manifest('Pod', 'namespace: kube-system, name: etcd-etcd0', spec)]);
+    expect((await inspect()).stderr).toContain('install --package');
+    await plane.create([manifest('Pod', 'namespace: kube-system, name: kube-apiserver-etcd0', spec)]);
+    const { stdout, stderr } = await inspect();
+    expect(stdout).toMatch(/^kubeadm's stacked etcd cannot be adopted/);
+    expect(stderr + (await output('cat stacked.yaml'))).not.toMatch(/install --package|run adopt take/);
+  });
+
+  test.runIf(needs('kubeadm'))("the guide's kubeadm phases switch to an external etcd", async () => {
+    const type = 'apiVersion: kubeadm.k8s.io/v1beta4';
+    const endpoint = 'https://127.0.0.1:12379';
+    plane.write('node/kubeadm.yaml', [
+      `${type}\nkind: InitConfiguration\nlocalAPIEndpoint: { advertiseAddress: 192.0.2.1 }`,
+      `${type}\nkind: ClusterConfiguration\nkubernetesVersion: v${kubernetesVersion}
+etcd: { external: { endpoints: ["${endpoint}"], caFile: /tls/ca.pem, certFile: /tls/k8s.pem, keyFile: /tls/key.pem } }`,
+    ]);
+    const phases = readFileSync(join(repoRoot, 'docs/guides/migrate.md'), 'utf8').match(
+      /^ +kubeadm init .*/gm,
+    )!;
+    // kubeadm refuses to advertise a loopback address, so the network namespace gets another.
+    await plane.must(`ip address add 192.0.2.1/32 dev lo; mkdir -p node/etc/kubernetes
+      for name in admin super-admin; do cp kubeconfig node/etc/kubernetes/$name.conf; done
+      kubeadm() { "${kubeadmBinary}" --rootfs "$PWD/node" "$@"; }
+      ${phases.join('\n')}`);
+    const pod = await output('cat node/etc/kubernetes/manifests/kube-apiserver.yaml');
+    expect(pod).toContain(`--etcd-servers=${endpoint}`);
+    expect(pod).toContain('mountPath: /tls');
+    expect(await output('kubectl get cm kubeadm-config -n kube-system -o yaml')).toContain(endpoint);
   });
 
   test('the controllers work after a whole restore --until', async () => {

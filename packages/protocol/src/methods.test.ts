@@ -72,6 +72,7 @@ describe("the agent's RPC methods", () => {
       'history.countDated': 'coordinator',
       'history.log': 'coordinator',
       'history.deletedObjects': 'coordinator',
+      'history.findDeleted': 'coordinator',
       'history.changes': 'coordinator',
       'history.replayAndKeep': 'coordinator',
       'history.replay': 'coordinator',

@@ -29,6 +29,8 @@ const namespaces = [
   'gitops',
   'files',
   'busy',
+  'ci',
+  'vault',
   ...teams,
   ...helmNamespaces,
 ];
@@ -48,6 +50,8 @@ const shop = [
 const monitoringCrds = [crdManifest('Alert'), crdManifest('Probe')];
 const monitoring = [
   ...clusterRoleManifests('monitoring'),
+  volumeManifest('metrics'),
+  claimManifest('namespace: monitoring, name: metrics', 'metrics'),
   manifest('ServiceAccount', 'namespace: monitoring, name: operator'),
   secretManifest('namespace: monitoring, name: operator'),
   deploymentManifest('namespace: monitoring, name: operator'),
@@ -76,6 +80,9 @@ const others = [
   statefulSetManifest('namespace: queue, name: broker', 'broker', 'Delete'),
   serviceManifest('namespace: edge, name: gateway'),
   secretManifest('name: other'),
+  ...clusterRoleManifests('revoked'),
+  secretManifest('namespace: vault, name: guarded, finalizers: [example.com/cleanup]'),
+  manifest('ConfigMap', 'namespace: vault, name: settings'),
   ...helmNamespaces.map(volumeManifest),
   ...['stuck', 'blog', 'busy', ...teams].map((name) => deploymentManifest(`namespace: ${name}, name: web`)),
   ...['default', ...teams, ...helmNamespaces].map((name) =>
@@ -110,13 +117,20 @@ export async function installApplications(plane: ControlPlane): Promise<void> {
   plane.write('truncated.yaml', gitops.slice(0, 1));
   plane.write('chart/Chart.yaml', ['{ apiVersion: v2, name: wiki, version: 1.0.0 }']);
   plane.write('chart/templates/all.yaml', chart);
+  plane.write('legacy/Chart.yaml', ['{ apiVersion: v2, name: legacy, version: 1.0.0 }']);
+  plane.write('legacy/templates/all.yaml', [
+    manifest('ConfigMap', 'name: legacy, finalizers: [example.com/cleanup]'),
+  ]);
+  await plane.must('helm install legacy ./legacy -n legacy --create-namespace');
+  await plane.encryptSecrets();
   await plane.create([
     crdManifest('Widget'),
     crdManifest('Database'),
+    crdManifest('Handle'),
     ...monitoringCrds,
     ...namespaces.map((name) => manifest('Namespace', `name: ${name}`)),
   ]);
-  await plane.eventually('kubectl get widgets,databases,alerts,probes');
+  await plane.eventually('kubectl get handles,widgets,databases,alerts,probes');
   plane.startControllers();
   await plane.create([...shop, ...monitoring, ...others]);
   await plane.eventually('kubectl get sa default -n files');
@@ -133,7 +147,7 @@ export async function installApplications(plane: ControlPlane): Promise<void> {
   for (const driver of helmDrivers)
     await plane.must(`export HELM_DRIVER=${driver} HELM_NAMESPACE=helm-${driver}
       helm install wiki ./chart; helm upgrade wiki ./chart`);
-  await plane.eventually('[ $(kubectl get pvc -A | grep -c Bound) = 6 ]');
+  await plane.eventually('[ $(kubectl get pvc -A | grep -c Bound) = 7 ]');
 }
 
 /**
@@ -155,6 +169,19 @@ export function startRoutineWork(plane: ControlPlane): RunningProgram {
     kubectl patch deploy web -n busy -p "spec: { replicas: $((n % 3)), revisionHistoryLimit: 0,
       template: { metadata: { labels: { version: v$n } } } }" || true
   done`);
+}
+
+/** Replaces a Pod and a custom resource without owners in the namespace `ci` every 2 s, like a CI system and a network plugin. */
+export function startTurnover(plane: ControlPlane): RunningProgram {
+  const pods = '/api/v1/namespaces/ci/pods';
+  const handles = '/apis/example.com/v1/namespaces/ci/handles';
+  const metadata = `"metadata":{"name":"run-'$n'"}`;
+  return plane.spawn(`set +e; n=0; while sleep 2; do
+    n=$((n + 1))
+    api ${pods} -d '{${metadata},"spec":{"containers":[{"name":"main","image":"pause"}]}}'
+    api ${handles} -d '{${metadata},"apiVersion":"example.com/v1","kind":"Handle"}'
+    for path in ${pods} ${handles}; do api $path/run-$((n - 1)) -X DELETE; done
+  done > /dev/null 2>&1`);
 }
 
 async function ownedBy(plane: ControlPlane, kind: string, namespace: string, name: string): Promise<string> {

@@ -1,4 +1,4 @@
-/** An API server that encrypts Secrets and a controller manager, without a kubelet, on an etcd that archives its log. */
+/** An API server and a controller manager, without a kubelet, on an etcd that archives its log. */
 import { randomBytes } from 'node:crypto';
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -18,10 +18,11 @@ apiVersion: apiserver.config.k8s.io/v1
 kind: EncryptionConfiguration
 resources:
   - resources: [secrets]
-    providers: [{ aesgcm: { keys: [{ name: key1, secret: "${randomBytes(32).toString('base64')}" }] } }]`;
+    providers: [{ aesgcm: { keys: [{ name: key1, secret: "${randomBytes(32).toString('base64')}" }] } }, { identity: {} }]`;
 
 export class ControlPlane extends KubernetesWorld {
   private controllers: RunningProgram | undefined;
+  private apiServerFlags: string[] = [];
 
   override async start(): Promise<void> {
     const { dir } = this;
@@ -37,13 +38,20 @@ export class ControlPlane extends KubernetesWorld {
     const issued = await this.must('coordinator certs client k8s --for kube-apiserver');
     const [, from, to] = /copy the files in (\S+) to (\S+)/.exec(issued.stderr)!;
     cpSync(from!, join(dir, to!), { recursive: true });
-    await this.startApiServer([
+    this.apiServerFlags = [
       ...issued.stdout.replaceAll('=/etc/', `=${dir}/etc/`).trim().split('\n'),
-      '--encryption-provider-config=encryption.yaml --etcd-compaction-interval=0',
+      '--etcd-compaction-interval=0',
       '--service-cluster-ip-range=10.0.0.0/16',
-    ]);
+    ];
+    await this.startApiServer(this.apiServerFlags);
     await this.eventually('api /readyz');
     await this.eventually('coordinator events | grep "a test replay of"');
+  }
+
+  /** Existing Secrets stay unencrypted until they are written again. */
+  async encryptSecrets(): Promise<void> {
+    await this.startApiServer([...this.apiServerFlags, '--encryption-provider-config=encryption.yaml']);
+    await this.eventually('api /readyz');
   }
 
   /** A long renewal deadline lets the same process, with its caches, outlast a restore of etcd. */

@@ -13,7 +13,7 @@ import {
 } from '../../support/index.js';
 import { helm, kubeApiserver, kubectl } from './binary.js';
 
-export const lifetimeMsMax = 1_200_000;
+export const lifetimeMsMax = 1_800_000;
 const waitMsMax = 240_000;
 const configMaps = '/api/v1/namespaces/default/configmaps';
 const functions = `

@@ -212,14 +212,11 @@ export class KeyHistory implements LogArchive {
     request: RpcParams<AgentMethods, 'history.deletedObjects'>,
     signal: AbortSignal,
   ): Promise<RpcResult<AgentMethods, 'history.deletedObjects'>> {
-    const [{ cluster, etcd }, store] = await Promise.all([this.spec(), this.snapshots.store()]);
-    const history = request.history ?? historyIdOf(cluster);
-    const dataDir = history === historyIdOf(cluster) ? etcd.dataDir : null;
+    const [sources, store] = await Promise.all([this.filesOf(request.history), this.snapshots.store()]);
     const name = `objects-${this.host.chance.uuid()}.snapshot.db`;
     const output = join(store.uploadDir, `${name}.part`);
     await store.prepare();
     try {
-      const sources = { history, dataDir, logDir: store.logDir, timelineDir: this.timeline.directory };
       const { path, digest, historyAfter } = await this.search(sources, true, async (files) => {
         await this.host.files.remove(output);
         return this.run('exportDeleted', { ...request, ...files, output }, signal);
@@ -229,6 +226,22 @@ export class KeyHistory implements LogArchive {
     } finally {
       await this.host.files.remove(output);
     }
+  }
+
+  async findDeleted(
+    request: RpcParams<AgentMethods, 'history.findDeleted'>,
+    signal: AbortSignal,
+  ): Promise<RpcResult<AgentMethods, 'history.findDeleted'>> {
+    return this.search(await this.filesOf(request.history), true, (files) =>
+      this.run('findDeleted', { ...request, ...files }, signal),
+    );
+  }
+
+  private async filesOf(requested: string | null): Promise<HistoryFiles> {
+    const [{ cluster, etcd }, { logDir }] = await Promise.all([this.spec(), this.snapshots.store()]);
+    const history = requested ?? historyIdOf(cluster);
+    const dataDir = history === historyIdOf(cluster) ? etcd.dataDir : null;
+    return { history, dataDir, logDir, timelineDir: this.timeline.directory };
   }
 
   /** Reads the member's database first, because a replay of the archive must wait for other snapshot work. */

@@ -19,7 +19,7 @@ import {
   readSegments,
   readTimeline,
 } from './archive/layout.js';
-import { exportDeleted } from './changes/export-deleted.js';
+import { exportDeleted, findDeleted } from './changes/export-deleted.js';
 import { listChanges } from './changes/list-changes.js';
 import { loggedValues } from './logged-values.js';
 import { convertToSnapshot, type ReplayOptions, readUploadedSegments, replayLog } from './replay/replay.js';
@@ -34,6 +34,7 @@ const logJobs = {
   changes: listChanges,
   exportDeleted,
   loggedValues,
+  findDeleted,
   replay: replayToSnapshot,
 };
 export type HistoryJobs = typeof logJobs & typeof snapshotJobs & typeof salvageJobs;

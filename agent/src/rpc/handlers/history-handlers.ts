@@ -25,6 +25,8 @@ export const historyHandlers: RpcHandlers<HistoryMethods, RpcCallContext> = {
   'history.changes': (params, context) => context.keyHistory.changes(params, disconnectSignal(context)),
   'history.deletedObjects': (params, context) =>
     context.keyHistory.deletedObjects(params, disconnectSignal(context)),
+  'history.findDeleted': (params, context) =>
+    context.keyHistory.findDeleted(params, disconnectSignal(context)),
   'history.replayKeys': (params, context) =>
     context.keyHistory.replays.untilDisconnected(params, disconnectSignal(context)),
   'history.replay': (params, context) =>

@@ -157,7 +157,7 @@ export const maintenanceCommands = {
       all: flagOption('--all', 'restore all keys instead of those under a prefix'),
       objects: flagOption(
         '--objects',
-        'undo the Kubernetes deletion that --deleted names, as printed by data log',
+        'undo a Kubernetes deletion: the one that --deleted names, or else the latest one of --only',
       ),
       only: listOption(
         '--only <object>',
@@ -201,7 +201,7 @@ export const maintenanceCommands = {
     examples: [
       'data restore /app/ --until 10m --dry-run',
 
-      'data restore --objects --deleted 182-190',
+      'data restore --objects --only deployment/blog/web',
     ],
   }),
   compact: defineCommand({

@@ -63,6 +63,7 @@ const rules: { readonly [M in keyof AgentMethods]: Rule<M> } = {
   'heal.status': 'readOnly',
   'history.changes': 'readOnly',
   'history.countDated': 'readOnly',
+  'history.findDeleted': 'readOnly',
   'history.log': 'readOnly',
   'history.ranges': 'idempotent',
   // A replay deletes the uploaded log.

@@ -34,7 +34,7 @@ function analyze(steps: Step[], compactions = [0]) {
         .some(({ key }) => key.equals(record.key));
       if (!isSuperseded) removals.add(record.path, record, record.revision <= compacted);
     }
-  const cascades = new DeletionCascades(removals, (older, newer) => newer - older > 3);
+  const cascades = new DeletionCascades(removals, (older, newer, ms = 5_000) => (newer - older) * 1_500 > ms);
   return {
     found: removals.ofTargets.filter(({ isMarked }) => isMarked).map((origin) => cascades.describe(origin)),
     absorbed: records
@@ -119,4 +119,14 @@ test('a cascade names the deletes immediately before it, and the previous deleti
     preceding: { objects: 1, revision: 20 },
     previousRevision: 10,
   });
+});
+
+test('a trickle of other deletes extends a cascade by only a few objects', () => {
+  const secrets = Array.from({ length: 20 }, (_, at): Step => [`secrets/x/s${at}`, encryptedObject]);
+  const trickle = secrets.flatMap(([path]): Step[] => [pause[0]!, [path]]);
+  expect(
+    analyze([...secrets, ...accident.slice(0, 11), ...trickle]).found[0]!.presumedDependents,
+  ).toHaveLength(3);
+  const { found } = analyze([['namespaces/x', intact], ...secrets, ...trickle, ['namespaces/x', marked]]);
+  expect(found[0]!.preceding.objects).toBe(3);
 });

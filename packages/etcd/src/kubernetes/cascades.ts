@@ -27,8 +27,18 @@ export interface DeletionCascade {
   readonly previousRevision: number | undefined;
 }
 
-/** Whether so much time passed between two revisions that their changes are unrelated. */
-export type RevisionGapPredicate = (older: number, newer: number) => boolean;
+/** Whether more than `ms` passed between two revisions. By default, it is the pause that separates two commands. */
+export type RevisionGapPredicate = (older: number, newer: number, ms?: number) => boolean;
+
+/** kubectl, Helm and the garbage collector delete several objects per second. */
+export const commandPace = { deletes: 10, ms: 10_000 } as const;
+
+/** Whether a delete continues a series, forward or backward in time. A trickle of deletes cannot keep a series going. */
+export function keepsPace(series: readonly number[], next: number, isApart: RevisionGapPredicate): boolean {
+  const isNear = (other: number, ms?: number): boolean =>
+    !isApart(Math.min(other, next), Math.max(other, next), ms);
+  return isNear(series.at(-1)!) && isNear(series.at(-commandPace.deletes) ?? series[0]!, commandPace.ms);
+}
 
 /** The changes of a key, or of a container's contents, that belong to the cascade of `origin`. */
 interface Span {
@@ -103,11 +113,14 @@ export class DeletionCascades {
 
   private preceding(origin: ObjectRemoval): DeletionCascade['preceding'] {
     const found = { objects: 0, revision: origin.revision };
+    const series = [origin.revision];
     for (const { revision, lastRevision, owners } of this.byContainer.get(origin.path.key) ?? []) {
       if (revision >= origin.revision || owners.length > 0) continue;
-      if (revision < origin.createRevision || this.isApart(lastRevision, found.revision)) break;
+      const end = Math.min(lastRevision, found.revision);
+      if (revision < origin.createRevision || !keepsPace(series, end, this.isApart)) break;
       found.objects += 1;
       found.revision = Math.min(found.revision, revision);
+      series.push(found.revision);
     }
     return found;
   }
@@ -124,13 +137,14 @@ export class DeletionCascades {
 
   private addPresumedDependents(origin: ObjectRemoval, members: Set<ObjectRemoval>): void {
     const namespaces = new Set([...members].slice(1).map(({ path }) => path.namespace));
-    let last = lastRevisionOf([...members]);
+    const last = lastRevisionOf([...members]);
+    const series = [last];
     for (const each of this.removals.ofOthers.toReversed()) {
       if (each.uid !== undefined || !mayFollow(each, origin)) continue;
-      if (each.revision > last && this.isApart(last, each.revision)) return;
+      if (each.revision > last && !keepsPace(series, each.revision, this.isApart)) return;
       if (!namespaces.has(each.path.namespace) && !namespaces.has('')) continue;
       members.add(each);
-      last = Math.max(last, each.revision);
+      if (each.revision > last) series.push(each.revision);
     }
   }
 }

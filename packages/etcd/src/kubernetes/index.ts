@@ -2,7 +2,8 @@
 
 export type { DeletionCascade } from './cascades.js';
 export { findWatchedPrefixes } from './deletions/api-servers.js';
-export { type Deletion, objectName, rootsByImportance } from './deletions/group-deletions.js';
+export { type Deletion, isBackgroundDeletion, rootsByImportance } from './deletions/group-deletions.js';
+export { helmReleaseName, normalizeObjectName, objectName, spellingsOf } from './deletions/object-names.js';
 export { type DeletedObject, mayBeSelected } from './deletions/select-deleted.js';
 export { indexBy } from './index-by.js';
 export {
@@ -21,7 +22,13 @@ export {
   resetPrefixPresets,
   storedNodePrefix,
 } from './key-layout.js';
-export { findRegistryRoots, type LiveKeyReader, readControllerLease, readLiveState } from './live-state.js';
+export {
+  findOpaqueUpdates,
+  findRegistryRoots,
+  type LiveKeyReader,
+  readControllerLease,
+  readLiveState,
+} from './live-state.js';
 export { LogFilter } from './log-filter.js';
 export {
   deletionTimestampMsOf,

@@ -103,6 +103,11 @@ export function keyDirectoryOf(key: string): string {
   return key.slice(0, key.lastIndexOf('/') + 1);
 }
 
+/** The prefix of the objects that one program is likely to create and delete. CI often has a namespace for each Pod. */
+export function siblingPrefixOf({ key, resource, resourcePrefix }: ObjectPath): string {
+  return resource === 'pods' ? resourcePrefix : keyDirectoryOf(key);
+}
+
 export function isEventKey(key: string): boolean {
   return defaultRegistryRoots.some((root) => key.startsWith(`${root}events/`));
 }

@@ -4,6 +4,7 @@ import {
   cascadeTargetAt,
   cascadeTargetKey,
   defaultRegistryRoots,
+  helmReleaseAt,
   keyDirectoryOf,
   namespaceAndCrdOf,
   parseObjectPath,
@@ -11,6 +12,7 @@ import {
   resourceNames,
 } from './key-layout.js';
 import {
+  compressedEncoding,
   encryptionKeyOf,
   identityEncryptionProvider,
   type KubernetesObject,
@@ -92,6 +94,34 @@ export async function readLiveState(
   return { objects, encryptionKeys: await readEncryptionKeys(reader, selected) };
 }
 
+/** A mark may precede the first visible delete of a command, or follow the last one. */
+const nearbyRevisions = 50;
+
+/** Finds the opaque objects that were last written alongside a deletion. The write may have marked them as terminating. */
+export async function findOpaqueUpdates(
+  reader: LiveKeyReader,
+  root: string,
+  deleted: readonly KubernetesObject[],
+  { first, last }: { readonly first: number; readonly last: number },
+): Promise<LiveObject[]> {
+  const keys = new Set(deleted.map(({ key }) => key));
+  const prefixes = deleted.flatMap(({ key, namespace, content }) => [
+    ...(namespace === '' ? [] : [`${root}secrets/${namespace}/`, `${root}configmaps/${namespace}/`]),
+    ...(content === undefined ? [keyDirectoryOf(key)] : []),
+  ]);
+  const found: LiveObject[] = [];
+  for (const prefix of new Set(prefixes))
+    for await (const { key, value, modRevision } of reader.entries(prefix)) {
+      const revision = Number(modRevision);
+      if (revision < first - nearbyRevisions || revision > last + nearbyRevisions) continue;
+      const path = parseObjectPath(decodeLatin1(key), root);
+      if (path === undefined || keys.has(path.key) || helmReleaseAt(path) !== undefined) continue;
+      const object = readObject(path, value);
+      if (object.content === undefined) found.push({ ...object, modRevision });
+    }
+  return found;
+}
+
 /** An owner reference has a kind and not a resource, so owners outside the selection are searched by name. */
 async function* possibleOwnerKeys(
   reader: LiveKeyReader,
@@ -124,7 +154,7 @@ async function readEncryptionKeys(
     searched.add(resourcePrefix + encryptionKey);
     for await (const { value } of reader.entries(resourcePrefix))
       if (used.add(encryptionKeyOf(value)).has(encryptionKey)) break;
-    if (used.size === 0) used.add(identityEncryptionProvider);
+    if (used.size === 0 || used.has(compressedEncoding)) used.add(identityEncryptionProvider);
   }
   return found;
 }

@@ -4,6 +4,7 @@ import { type StoredChange, scanRecordsBackward } from '../history/stored-change
 import { decodeLatin1 } from '../keys/key-text.js';
 import { type DeletionCascade, DeletionCascades, type RevisionGapPredicate } from './cascades.js';
 import { type Family, findFamilies } from './deletions/families.js';
+import { findNamed, type NameSearch } from './deletions/find-named.js';
 import { type Deletion, groupDeletions } from './deletions/group-deletions.js';
 import { type DeletedObject, selectDeleted } from './deletions/select-deleted.js';
 import { indexBy } from './index-by.js';
@@ -132,6 +133,10 @@ export class LogFilter {
 
   deletedObjects(range: Pick<Deletion, 'first' | 'last'>): DeletedObject[] {
     return selectDeleted(this.families.values(), range, this.isApart);
+  }
+
+  findNamed(names: readonly string[]): NameSearch[] {
+    return findNamed(groupDeletions(this.families, this.isApart), names);
   }
 
   /** Describes a Namespace's or CRD's own part of a deletion. */

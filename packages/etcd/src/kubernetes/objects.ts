@@ -21,6 +21,8 @@ export interface ObjectContent {
   readonly isDisposable?: boolean;
   /** Set for the record of a Helm release that `helm uninstall --keep-history` has left. */
   readonly isUninstalled?: boolean;
+  /** The `NAMESPACE/NAME` of the Helm release that installed the object. */
+  readonly helmRelease?: string;
   readonly service?: {
     readonly addresses: readonly string[];
     readonly type: string;
@@ -33,7 +35,7 @@ export interface ObjectContent {
 }
 
 export interface KubernetesObject extends ObjectPath {
-  /** Undefined if the object is opaque: encrypted, or in an unknown encoding. */
+  /** Undefined if the object is opaque: encrypted, compressed, or in an unknown encoding. */
   readonly content: ObjectContent | undefined;
   readonly encryptionKey: string;
   readonly bytes: number;
@@ -41,6 +43,9 @@ export interface KubernetesObject extends ObjectPath {
 
 /** The provider that reads unencrypted values. */
 export const identityEncryptionProvider = 'identity';
+/** Stands for the key of a compressed value (KEP-6264), which not every API server can read either. */
+export const compressedEncoding = 'compressed';
+const compressedMagic = '\0k8s';
 
 export function readObject(path: ObjectPath, value: Uint8Array): KubernetesObject {
   const content = readObjectContent(value, path.resource);
@@ -54,7 +59,9 @@ export function readObject(path: ObjectPath, value: Uint8Array): KubernetesObjec
 
 /** Returns `PROVIDER:VERSION:NAME`, or `identity`. KMS v2 keeps its name when it rotates a key, so `:KEY_ID` follows. */
 export function encryptionKeyOf(value: Uint8Array): string {
-  const name = /^k8s:enc:(\w+:\w+:[^:]*)/.exec(decodeLatin1(value.subarray(0, 300)))?.[1];
+  const start = decodeLatin1(value.subarray(0, 300));
+  if (start.startsWith(compressedMagic)) return compressedEncoding;
+  const name = /^k8s:enc:(\w+:\w+:[^:]*)/.exec(start)?.[1];
   if (name === undefined) return identityEncryptionProvider;
   if (!name.startsWith('kms:v2:')) return name;
   try {
@@ -86,6 +93,7 @@ export function readObjectContent(value: Uint8Array, resource = ''): ObjectConte
         ? deletionMs - 1_000 * metadata.number('deletionGracePeriodSeconds', 10)
         : undefined,
       ...readLifecycle(type.text('kind', 2), object, metadata),
+      ...readHelmRelease(metadata),
       ...specReaders.get(resource)?.(object.child('spec', 2)),
     };
     return content.kind === '' || content.uid === '' ? undefined : content;
@@ -103,13 +111,13 @@ export function deletionTimestampMsOf(value: Uint8Array): number | undefined {
   return readObjectContent(value)?.markedMs;
 }
 
-/** Recognizes an object under any root, as protobuf, ciphertext, CBOR or JSON. */
+/** Recognizes an object under any root, as protobuf, ciphertext, compressed data, CBOR or JSON. */
 export function isStoredObject(key: Uint8Array, value: Uint8Array): boolean {
   if (key[0] !== 0x2f) return false;
   const bytes = Buffer.from(value.buffer, value.byteOffset, value.length);
   if (bytes[0] === 0x7b) return bytes.includes('"apiVersion"') && readObjectContent(value) !== undefined;
   const start = bytes.toString('latin1', 0, 8);
-  return ['k8s\0', 'k8s:enc:', '\xd9\xd9\xf7'].some((magic) => start.startsWith(magic));
+  return ['k8s\0', 'k8s:enc:', compressedMagic, '\xd9\xd9\xf7'].some((magic) => start.startsWith(magic));
 }
 
 export function isTerminating(object: KubernetesObject | undefined): boolean {
@@ -144,6 +152,13 @@ function readLifecycle(kind: string, object: ObjectFields, metadata: ObjectField
   // Helm marks a release with this status, deletes its objects, and then deletes the record.
   if (label('status') === 'uninstalling') return { markedMs: 1_000 * (Number(label('modifiedAt')) || 0) };
   return { isUninstalled: label('status') === 'uninstalled' };
+}
+
+function readHelmRelease(metadata: ObjectFields): Partial<ObjectContent> {
+  const annotation = (key: string): string =>
+    metadata.entry('annotations', 12, `meta.helm.sh/release-${key}`);
+  const name = annotation('name');
+  return name === '' ? {} : { helmRelease: `${annotation('namespace')}/${name}` };
 }
 
 const specReaders = new Map<string, (spec: ObjectFields) => Partial<ObjectContent>>([

@@ -6,14 +6,9 @@ import {
   isRoutineChange,
   isRoutineDeletion,
   type ObjectPath,
+  siblingPrefixOf,
 } from './key-layout.js';
-import {
-  deletionTimestampMsOf,
-  encryptionKeyOf,
-  formatObjectKind,
-  identityEncryptionProvider,
-  readObjectContent,
-} from './objects.js';
+import { deletionTimestampMsOf, formatObjectKind, isStoredObject, readObjectContent } from './objects.js';
 
 export interface ObjectRemoval {
   readonly path: ObjectPath;
@@ -36,6 +31,10 @@ export interface ObjectRemoval {
   /** As kubectl prints it. Undefined if the value is not a Kubernetes object. */
   kind: string | undefined;
   isDisposable: boolean;
+  /** The Helm release that installed it, or that it records. */
+  helmRelease: string | undefined;
+  /** How many objects were created under its `siblingPrefixOf` afterward. */
+  readonly laterCreations: number;
   /** Set if one request deleted several keys, which an API server never does. */
   isBulk: boolean;
   /** The last intact value. An encrypted Helm release also has earlier ones, because its status is unreadable. */
@@ -45,6 +44,7 @@ export interface ObjectRemoval {
 export interface IntactValue {
   readonly revision: number;
   readonly isCreation: boolean;
+  readonly isOpaque: boolean;
   readonly hasLease: boolean;
   readonly bytes: number;
   /** What the `ValueStore` returned. */
@@ -76,6 +76,8 @@ export class ObjectRemovals {
   private readonly oldest = new Map<string, ObjectRemoval>();
   private readonly incomplete = new Set<ObjectRemoval>();
   private readonly nextIntact = new Map<string, number>();
+  /** The creations so far under each `siblingPrefixOf` a removal. */
+  private readonly creations = new Map<string, number>();
 
   constructor(private readonly store?: ValueStore) {}
 
@@ -104,14 +106,22 @@ export class ObjectRemovals {
       this.nextIntact.has(path.key)
     )
       this.nextIntact.set(path.key, revision);
-    const helm = operation === 'create' ? helmReleaseAt(path) : undefined;
+    if (operation === 'create') this.addCreation(path, revision, isCompacted);
+  }
+
+  private addCreation(path: ObjectPath, revision: number, isCompacted: boolean): void {
+    const helm = helmReleaseAt(path);
     if (helm !== undefined) this.helmVersions.push({ ...helm, revision });
+    const count = this.creations.get(siblingPrefixOf(path));
+    if (count !== undefined && !isCompacted) this.creations.set(siblingPrefixOf(path), count + 1);
   }
 
   private open(path: ObjectPath, { revision, operation }: StoredChange): ObjectRemoval {
     if (this.ofOthers.length >= removalsMax) this.dropNewest();
     const isDeleted = operation === 'delete';
     const nextRevision = this.nextIntact.get(path.key) ?? Number.POSITIVE_INFINITY;
+    const laterCreations = this.creations.get(siblingPrefixOf(path)) ?? 0;
+    if (this.creations.size < removalsMax) this.creations.set(siblingPrefixOf(path), laterCreations);
     const removal: ObjectRemoval = {
       path,
       revision,
@@ -127,6 +137,8 @@ export class ObjectRemovals {
       nextRevision,
       kind: undefined,
       isDisposable: false,
+      helmRelease: undefined,
+      laterCreations,
       isBulk: false,
       values: [],
     };
@@ -147,10 +159,11 @@ export class ObjectRemovals {
     const { revision, createRevision = 0, value, hasLease } = change;
     if (removal.values.some((each) => each.revision <= revision)) return;
     const content = readObjectContent(value);
-    const isObject = content !== undefined || encryptionKeyOf(value) !== identityEncryptionProvider;
+    const isObject = content !== undefined || isStoredObject(change.key, value);
     removal.kind = isObject ? formatObjectKind({ content, resource: removal.path.resource }) : undefined;
     removal.isDisposable = hasLease || content?.isDisposable === true;
     removal.createRevision = createRevision;
+    removal.helmRelease = helmReleaseAt(removal.path)?.release ?? content?.helmRelease;
     removal.uid = content?.uid;
     removal.owners = content?.owners.map(({ uid }) => uid) ?? [];
     if (content?.markedMs === undefined) {
@@ -160,6 +173,7 @@ export class ObjectRemovals {
       removal.values.push({
         revision,
         isCreation: revision === createRevision,
+        isOpaque: content === undefined,
         hasLease,
         bytes: value.length,
         offset,

@@ -95,7 +95,7 @@ function verdictOn(object: SourceObject, facts: DecisionInputs): Verdict {
     return { action: 'keep', reason: content ? 'exists' : 'exists; its UID is unreadable' };
   if (isTerminating(object)) return skip('already terminating at that revision');
   if (relation === 'unknown') return skip('its owner is unreadable', key);
-  if (resource === resourceNames.volume && live === undefined)
+  if (resource === resourceNames.volume && live === undefined && content?.volume?.reclaimPolicy !== 'Retain')
     return skip('a restored volume could be reclaimed');
   const blocker = missingContainer(object, facts) ?? takenAddress(object, facts);
   if (blocker !== undefined) return blocker;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { encryptedObject, storedObject } from '../testing/kubernetes-objects.js';
+import { compressedObject, encryptedObject, storedObject } from '../testing/kubernetes-objects.js';
 import { type CascadeTarget, parseObjectPath } from './key-layout.js';
 import { findRegistryRoots, readLiveState } from './live-state.js';
 import { readObject } from './objects.js';
@@ -396,4 +396,33 @@ test('a terminating Service does not conflict with its own address', async () =>
     'services/specs/shop/a': storedObject('Service/a', { spec, isMarked }),
   });
   expect((await planAll(service(false), { ...namespace, ...service(true) })).order).toBe('a');
+});
+
+test.each([
+  ['Retain', 'v c', /^$/],
+  ['Delete', 'c', /may have been reclaimed; the claim will be Lost/],
+])('with the policy %s, the undo of a volume and its claim writes %s', async (policy, written, warning) => {
+  const spec = { claimRef: { uid: 'Claim/c' }, persistentVolumeReclaimPolicy: policy };
+  const { order, of } = await planAll({
+    'persistentvolumeclaims/shop/c': storedObject('Claim/c', { spec: { volumeName: 'v' } }),
+    'persistentvolumes/v': storedObject('Volume/v', { spec }),
+  });
+  expect(order).toBe(written);
+  expect(of('c').warning ?? '').toMatch(warning);
+});
+
+test('a compressed object is as opaque as an encrypted one, and a risk unless a live one is compressed', async () => {
+  const source = { 'roles/shop/a': compressedObject, 'roles/shop/small': storedObject('Role/small') };
+  expect(await planAll(source)).toMatchObject({
+    hazard: expect.stringContaining('unreadable'),
+    risks: [expect.stringContaining('no live roles are compressed')],
+  });
+  expect((await planAll(source, { ...namespace, 'roles/shop/b': compressedObject })).risks).toEqual([]);
+});
+
+test('an encrypted Secret that may be terminating has a warning', async () => {
+  const secret = { 'secrets/shop/s': encryptedObject };
+  const stuck = { ...secret, 'namespaces/shop': storedObject('Namespace/shop', { isMarked: true }) };
+  expect((await planAll(secret)).of('s').warning).toContain('returns as terminating');
+  expect((await plan(secret, stuck)).of('s').warning).toContain('stays terminating');
 });

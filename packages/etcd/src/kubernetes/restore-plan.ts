@@ -5,11 +5,12 @@ import {
   type CascadeTarget,
   cascadeTargetKey,
   helmReleaseAt,
+  namespaceAndCrdOf,
   type ObjectPath,
   resourceNames,
 } from './key-layout.js';
 import type { LiveState } from './live-state.js';
-import { formatObjectKind, isTerminating, printableText } from './objects.js';
+import { compressedEncoding, formatObjectKind, isTerminating, printableText } from './objects.js';
 import { decideRestoreActions, isKept, isRestored, type RestoreDecision } from './restore-decisions.js';
 import type { SourceObject } from './selection.js';
 import { type FitsTransaction, orderWrites, type WriteOrder } from './write-order.js';
@@ -52,7 +53,7 @@ export function planRestore(
   const restored = decisions.filter(isRestored).map(({ object }) => object);
   const prerequisites = decisions.flatMap(({ prerequisite }) => prerequisite ?? []);
   const text = (value: string | undefined): string | null => (value ? printableText(value) : null);
-  const cured = new Set(restored.filter(({ key }) => live.objects.has(key)).map(({ key }) => key));
+  const byKey = new Map(decisions.map((each) => [each.object.key, each]));
   const kept = decisions.flatMap((each) => (isKept(each) && each.live ? [each.live] : []));
   const describe = (decision: RestoreDecision): PlannedObject => ({
     kind: formatObjectKind(decision.object),
@@ -62,7 +63,7 @@ export function planRestore(
     action: decision.action,
     reason: text(decision.reason),
     detail: text(decision.detail),
-    warning: text(warningFor(decision, live, cured)),
+    warning: text(warningFor(decision, live, byKey)),
   });
   return {
     ...orderWrites(decisions, fits),
@@ -87,14 +88,18 @@ export function keysSharingRevision(
     .flatMap((sharing) => sharing.map(({ key }) => key));
 }
 
-/** @param cured the keys of the terminating objects that are overwritten */
 function warningFor(
   decision: RestoreDecision,
   state: LiveState,
-  cured: ReadonlySet<string>,
+  decisions: ReadonlyMap<string, RestoreDecision>,
 ): string | undefined {
   const { object, live } = decision;
-  const claimWarning = volumeWarning(decision, state, cured);
+  if (isKept(decision) && live?.content === undefined) {
+    const containers = namespaceAndCrdOf(object).map((each) => state.objects.get(cascadeTargetKey(each)));
+    if (containers.some(isTerminating))
+      return 'its deletionTimestamp is unreadable; if it has a finalizer, it stays terminating';
+  }
+  const claimWarning = volumeWarning(decision, state, decisions);
   if (claimWarning !== undefined || !isRestored(decision)) return claimWarning;
   if (object.relation === 'presumed')
     return 'the owner is unreadable; if the deletion was intended, repeat it afterward';
@@ -103,6 +108,10 @@ function warningFor(
   if (object.resource === 'jobs') return 'a Job that had not finished runs again';
   if (object.resource === 'pods')
     return 'the containers start again on the same node, without their local data';
+  if (object.content === undefined && object.relation !== 'inside')
+    return 'its deletionTimestamp is unreadable; if it had a finalizer, it returns as terminating';
+  if (object.resource === resourceNames.volume && live === undefined)
+    return 'Kubernetes has retained its storage; check that it was not removed or reused since';
   const addressWarnings = serviceWarnings(decision);
   if (addressWarnings.length > 0) return addressWarnings.join('; ');
   if (live === undefined || helmReleaseAt(object) !== undefined) return undefined;
@@ -124,20 +133,24 @@ function serviceWarnings({ object, live }: RestoreDecision): string[] {
 function volumeWarning(
   decision: RestoreDecision,
   { objects }: LiveState,
-  cured: ReadonlySet<string>,
+  decisions: ReadonlyMap<string, RestoreDecision>,
 ): string | undefined {
   const { object, live } = decision;
   const name = object.content?.claim?.volume;
   if (!name || (!isRestored(decision) && live?.content?.claim?.volume === name)) return undefined;
-  const found = objects.get(`${object.root}${resourceNames.volume}/${name}`);
+  const key = `${object.root}${resourceNames.volume}/${name}`;
+  const selected = decisions.get(key);
+  const found = selected && isRestored(selected) ? selected.object : objects.get(key);
   const outcome = isRestored(decision) ? '; the claim will be Lost' : '';
-  if (found === undefined) return `volume ${name} was deleted, and its contents cannot come back${outcome}`;
+  if (found === undefined)
+    return selected === undefined
+      ? `volume ${name} was deleted${outcome}; if its policy was Retain, restore it with --objects --only persistentvolume/${name}`
+      : `volume ${name} was deleted, and its storage may have been reclaimed${outcome}`;
   const { claimUid, reclaimPolicy = 'Retain' } = found.content?.volume ?? {};
   if (claimUid && claimUid !== object.content!.uid)
     return `volume ${name} belongs to another claim${outcome}`;
   if (!isRestored(decision)) return `the previous data is on volume ${name}, which stays unbound`;
-  const isReclaimed =
-    (isTerminating(found) && !cured.has(found.key)) || (live === undefined && reclaimPolicy !== 'Retain');
+  const isReclaimed = isTerminating(found) || (live === undefined && reclaimPolicy !== 'Retain');
   return isReclaimed ? `volume ${name} is being reclaimed, so its contents may be lost` : undefined;
 }
 
@@ -148,7 +161,9 @@ function risksOf(
   const risks: string[] = [];
   if (!live.encryptionKeys.get(resourcePrefix)?.has(encryptionKey))
     risks.push(
-      `no live ${resource} use the encryption key ${encryptionKey}; unless the API server's EncryptionConfiguration or KMS still has it, every list of ${resource} will fail`,
+      encryptionKey === compressedEncoding
+        ? `no live ${resource} are compressed; unless every API server can read compressed values, every list of ${resource} will fail`
+        : `no live ${resource} use the encryption key ${encryptionKey}; unless the API server's EncryptionConfiguration or KMS still has it, every list of ${resource} will fail`,
     );
   if (content === undefined && ['pods', resourceNames.service, resourceNames.claim].includes(resource))
     risks.push(`the ${resource} are unreadable, so their owners, addresses and volumes were not checked`);

@@ -11,11 +11,12 @@ export interface WriteGroup {
   readonly waits?: boolean;
 }
 
-/** A token Secret is deleted if its ServiceAccount is missing. Workloads would replace the others. */
+/** A token Secret is deleted if its ServiceAccount is missing, and a claim is Lost without its volume. Workloads would replace the others. */
 export const firstResources: readonly string[] = [
   'serviceaccounts',
   'secrets',
   'configmaps',
+  resourceNames.volume,
   resourceNames.claim,
 ];
 

@@ -128,7 +128,7 @@ const keyChangeSchema = z.strictObject({
       /** The API server's prefix, unescaped. */
       registry: z.string(),
       lastRootRevision: count,
-      /** The names of the first few roots. */
+      /** The names of all roots. A large deletion, or an agent before level 13, has only the first few. */
       names: z.array(escaped),
       roots: count,
       isTerminating: z.boolean(),
@@ -147,6 +147,26 @@ const keyChangeLogSchema = z.strictObject({
   historyAfter: z.strictObject({ revision: count, at: instantSchema.nullable() }).nullable(),
 });
 export type KeyChangeLog = z.infer<typeof keyChangeLogSchema>;
+
+/** The revisions of a deletion's roots, as `history.deletedObjects` takes them. */
+const rootRangeSchema = z.strictObject({ first: count, last: count });
+
+const nameSearchSchema = z.strictObject({
+  /** The latest deletion of each object that the name can mean. */
+  matches: z.array(
+    rootRangeSchema.extend({
+      name: escaped,
+      /** False if the deletion began before the history. */
+      isComplete: z.boolean(),
+      /** Whether a wider range selects it too. */
+      isGroupable: z.boolean(),
+      /** The object's previous deletion, if the search met one. */
+      previous: rootRangeSchema.nullable(),
+    }),
+  ),
+  /** Without a match, a few deleted objects that may have been meant. */
+  similar: z.array(escaped),
+});
 
 const logQuerySchema = z.strictObject({
   prefix: z.base64().max(2 * historyLimits.keyBytesMax),
@@ -230,10 +250,21 @@ export const historyMethods = defineMethods({
       earlierDeletions: z.array(keyChangeSchema).optional(),
     }),
   },
+  /** Finds deleted Kubernetes objects by `KIND/[NAMESPACE/]NAME` or key, with one result for each name. Requires level 13. */
+  'history.findDeleted': {
+    roles: ['coordinator'],
+    params: z.strictObject({
+      history: historySchema.nullable(),
+      registry: z.string().max(historyLimits.keyBytesMax),
+      names: z.array(z.string().max(historyLimits.keyBytesMax)).max(historyLimits.changesMax),
+    }),
+    /** `historyAfter` is set if the search reached the start of this host's history. */
+    result: z.strictObject({ results: z.array(nameSearchSchema), historyAfter: count.nullable() }),
+  },
   /**
    * Stores the Kubernetes objects whose roots were deleted from `first` to `last`, as a file of log segments. Each entry is
-   * a protobuf message with the key, the last intact value if it is known, the root's name, and two flags: whether the object
-   * is a root, and whether it had a lease. Requires level 12.
+   * a protobuf message with the key, the last intact value if it is known, the root's name, and three flags: whether the object
+   * is a root, whether it had a lease, and from level 13, whether it is unrelated turnover. Requires level 12.
    */
   'history.deletedObjects': {
     roles: ['coordinator'],

@@ -1,4 +1,4 @@
-/** The history worker's job that saves the objects of a Kubernetes deletion, with their last intact values. */
+/** The history worker's jobs that find a Kubernetes deletion, and save its objects with their last intact values. */
 
 import { readSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -11,6 +11,7 @@ import {
   type SnapshotDigestResult,
 } from '@etcd-agent/etcd';
 import { createUnnamedFile } from '@etcd-agent/platform';
+import type { AgentMethods, RpcResult } from '@etcd-agent/protocol';
 import { listSegments, readTimeline } from '../archive/layout.js';
 import { requireSpace } from '../replay/replay.js';
 import { writeSegmentFile } from '../replay/segment-file.js';
@@ -24,6 +25,11 @@ export interface ExportDeletedJob extends HistoryFiles {
   readonly output: string;
 }
 
+export interface FindDeletedJob extends HistoryFiles {
+  readonly registry: string;
+  readonly names: readonly string[];
+}
+
 export interface ExportedObjects {
   readonly path: string;
   readonly digest: SnapshotDigestResult;
@@ -34,6 +40,37 @@ export interface ExportedObjects {
 const segmentBytes = 2 * 1024 ** 2;
 /** The directory may share a disk with etcd, which needs space for its next WAL file. */
 const reserveBytes = 128 * 1024 ** 2;
+const tooManyDeleted =
+  'the history has too many deleted objects; use --namespace, --crd or a prefix with --until';
+
+export async function findDeleted(
+  job: FindDeletedJob,
+): Promise<RpcResult<AgentMethods, 'history.findDeleted'>> {
+  const samples = await readTimeline(job.timelineDir, job.history);
+  const names = new Set(job.names);
+  let newest = 0;
+  const removals = new kubernetes.ObjectRemovals((_value, { path, kind, lastRevision }) => {
+    if (kubernetes.spellingsOf(path, kind).some((each) => names.has(each)))
+      newest = Math.max(newest, lastRevision);
+    return undefined;
+  });
+  const isApart = areRevisionsFarApart.bind(undefined, samples);
+  const filter = new kubernetes.LogFilter('', isApart, job.registry, removals);
+  // A deletion that closely follows a compaction may have begun before it.
+  const floor = await readUntil(job, filter, (compacted) =>
+    filter
+      .findNamed(job.names)
+      .every(({ matches }) =>
+        matches.some(({ first, isComplete }) => isComplete && isApart(compacted, first)),
+      ),
+  );
+  // An older deletion must not pass for the latest.
+  if (newest >= removals.droppedFrom) throw new Error(tooManyDeleted);
+  return {
+    results: filter.findNamed(job.names),
+    historyAfter: floor !== undefined && floor > 1 ? floor : null,
+  };
+}
 
 export async function exportDeleted(job: ExportDeletedJob): Promise<ExportedObjects> {
   const space = { directory: dirname(job.output), reserveBytes };
@@ -54,33 +91,38 @@ export async function exportDeleted(job: ExportDeletedJob): Promise<ExportedObje
     removals,
   );
   try {
-    const segments = await listSegments(job.logDir, job.history);
-    const floor = await scanFiles(
+    const floor = await readUntil(
       job,
-      segments,
-      { after: 1, until: Number.MAX_SAFE_INTEGER },
-      async (readAt, until) => {
-        await filter.open(readAt);
-        await filter.readPast(readAt, 0);
-        const compacted = Math.min(until, await compactedRevision(readAt));
-        const isComplete =
-          compacted < job.first && filter.deletedObjects(job).every(({ value }) => value !== undefined);
-        return isComplete ? undefined : compacted;
-      },
+      filter,
+      (compacted) =>
+        compacted < job.first && filter.deletedObjects(job).every(({ value }) => value !== undefined),
     );
     if (
       removals.hasDropped &&
       !areRevisionsFarApart(samples, newestMember(filter, job), removals.droppedFrom)
     )
-      throw new Error(
-        'the history has too many deleted objects; use --namespace, --crd or a prefix with --until',
-      );
+      throw new Error(tooManyDeleted);
     const objects = segmentsOf(filter.deletedObjects(job), spool.fd);
     const file = await writeSegmentFile(job.output, objects, (bytes) => requireSpace(space, bytes));
     return { ...file, historyAfter: floor ?? null };
   } finally {
     await spool.close();
   }
+}
+
+/** Reads ever older files into the filter. If the history ends first, returns the revision after which it is complete. */
+async function readUntil(
+  files: HistoryFiles,
+  filter: kubernetes.LogFilter,
+  isDone: (compacted: number) => boolean,
+): Promise<number | undefined> {
+  const segments = await listSegments(files.logDir, files.history);
+  return scanFiles(files, segments, { after: 1, until: Number.MAX_SAFE_INTEGER }, async (readAt, until) => {
+    await filter.open(readAt);
+    await filter.readPast(readAt, 0);
+    const compacted = Math.min(until, await compactedRevision(readAt));
+    return isDone(compacted) ? undefined : compacted;
+  });
 }
 
 function newestMember(filter: kubernetes.LogFilter, { first, last }: ExportDeletedJob): number {
@@ -94,7 +136,7 @@ function newestMember(filter: kubernetes.LogFilter, { first, last }: ExportDelet
 function* segmentsOf(objects: readonly kubernetes.DeletedObject[], spool: number): Generator<LogSegment> {
   const entries: LogEntry[] = [];
   let bytes = 0;
-  for (const [at, { key, root, isRoot, value }] of objects.entries()) {
+  for (const [at, { key, root, isRoot, isUnrelated, value }] of objects.entries()) {
     const stored = Buffer.alloc(value?.offset === undefined ? 0 : value.bytes);
     readSync(spool, stored, 0, stored.length, value?.offset ?? 0);
     const data = encodeMessage(
@@ -103,6 +145,7 @@ function* segmentsOf(objects: readonly kubernetes.DeletedObject[], spool: number
       root,
       BigInt(isRoot),
       BigInt(value?.hasLease ?? false),
+      BigInt(isUnrelated),
     );
     entries.push({ index: at + 1, data });
     bytes += data.length;

@@ -32,6 +32,7 @@ import { ChangeAuthors } from './plan/authors.js';
 import {
   describeCascadingDelete,
   describeDeletion,
+  rootNamesBytesMax,
   summarizeDeletion,
   withCascadingDeletes,
 } from './plan/cascade-rows.js';
@@ -96,17 +97,18 @@ export async function listChanges(job: ListChangesJob): Promise<RpcResult<AgentM
       if (older !== undefined) return older;
       isListFull = true;
       // A busy Kubernetes cluster fills the list within seconds, so the search for deletions continues.
-      if (!groupsDeletions || !filter.isKubernetes || filter.deletions(after, until).length >= job.limit)
+      if (
+        !groupsDeletions ||
+        !filter.isKubernetes ||
+        byUsers(filter.deletions(after, until)).length >= job.limit
+      )
         return undefined;
     } else if (filter.find(deletion.revision)?.isComplete) return undefined;
     return Math.min(last, await compactedRevision(readAt));
   });
 
   const deletions = groupsDeletions
-    ? filter
-        .deletions(after, until)
-        .slice(0, job.limit + 1)
-        .map(summarizeDeletion)
+    ? newestDeletions(filter.deletions(after, until), job.limit).map(summarizeDeletion)
     : [];
   const authors = new ChangeAuthors([...list.finish(), ...deletions.map(({ row }) => row)], samples);
   if (deletion === undefined) await readRequests(job, segments, authors);
@@ -126,7 +128,7 @@ export async function listChanges(job: ListChangesJob): Promise<RpcResult<AgentM
     return before === undefined ? null : new Date(before.atMs).toISOString();
   };
   const changes: KeyChange[] = [];
-  let bytes = 0;
+  let bytes = Math.min(deletions.length, earlierDeletionsMax) * rootNamesBytesMax;
   for (const row of described.slice(0, job.limit)) {
     const change = { ...row, at: timeOf(row.revision) };
     bytes += Buffer.byteLength(JSON.stringify(change));
@@ -149,6 +151,15 @@ export async function listChanges(job: ListChangesJob): Promise<RpcResult<AgentM
       job.dataDir === null ? null : await withFileReader(databasePath(job.dataDir), compactedRevision),
     omitsRoutine: filter.hasFoundRoutine,
   };
+}
+
+/** Background deletions can fill the list, but do not displace the `earlierDeletions`. */
+function newestDeletions(all: readonly kubernetes.Deletion[], limit: number): kubernetes.Deletion[] {
+  return [...all.slice(0, limit + 1), ...byUsers(all.slice(limit + 1)).slice(0, earlierDeletionsMax)];
+}
+
+function byUsers(deletions: readonly kubernetes.Deletion[]): kubernetes.Deletion[] {
+  return deletions.filter((each) => !kubernetes.isBackgroundDeletion(each));
 }
 
 /** Rounds both times outward, so that no change between them is missed. Revision 1 is the empty database. */

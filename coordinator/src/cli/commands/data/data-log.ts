@@ -26,6 +26,7 @@ import {
   escapedKey,
   formatRoots,
   restoreObjectsCommand,
+  undoObjectsCommand,
 } from '../../../operations/data/objects/find-deletion.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
@@ -71,6 +72,7 @@ export async function dataLogHandler(
       ...unsearchedNotes(log),
       ...(shown.length === 0 ? nodePrefixNotes(request.prefix) : []),
       ...missingUndoNotes(shown),
+      ...undoByNameNotes(log, shown),
       ...undoNotes(shown),
     ],
   };
@@ -154,15 +156,27 @@ export function undoCommand({ undo, ...change }: Omit<ListedKeyChange, 'at' | 'a
   if (undo.kind === 'none') return null;
   const from = undo.from === undefined ? '' : `--from ${shellQuote(undo.from)} `;
   if (change.objects !== undefined) {
-    const { registry, lastRootRevision } = change.objects;
-    const range = formatRevisionRange({ revision: change.revision, lastRevision: lastRootRevision });
-    return `${restoreObjectsCommand({ root: registry, kind: 'objects', name: '' })} ${from}--deleted ${range}`;
+    const { registry, lastRootRevision, names, roots } = change.objects;
+    const deleted = { revision: String(change.revision), lastRevision: String(lastRootRevision) };
+    const options = { root: registry, from: undo.from, deleted, only: [] };
+    // No root may return unseen. A range can include other rows, so the command names its roots, or only lists them.
+    if (names.length < roots) return `${undoObjectsCommand(options)} --dry-run`;
+    return undoObjectsCommand(change.revision === lastRootRevision ? options : { ...options, only: names });
   }
   if (change.cascade !== undefined) {
     const point = from === '' ? `--deleted ${change.revision}` : `${from}--until ${change.revision - 1}`;
     return `${restoreObjectsCommand(change.cascade.target)} ${point}`;
   }
   return `${dataRestoreCommand(change.key)} ${from}--deleted ${formatRevisionRange(change)}`;
+}
+
+function undoByNameNotes(log: KeyHistoryReport, shown: readonly ListedKeyChange[]): string[] {
+  const omitsUndo = shown.filter(({ undo }) => undo.kind === 'restore').length > objectUndoCommandsMax;
+  if (log.earlierDeletions === undefined || !(log.more || log.hasOlderArchive || omitsUndo)) return [];
+  const root = shown.findLast(({ objects }) => objects)?.objects?.registry ?? '/registry/';
+  const from = shown.every(({ abandoned }) => abandoned) ? log.snapshot : undefined;
+  const command = undoObjectsCommand({ root, from, deleted: undefined, only: [] });
+  return [`to restore any deleted object by name: ${command} --only KIND/[NAMESPACE/]NAME`];
 }
 
 /** Prefers the current history, then Kubernetes deletions, then the largest deletes, and among equals the newest. */

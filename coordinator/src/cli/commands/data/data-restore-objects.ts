@@ -1,6 +1,6 @@
 /** `coordinator data restore --objects`, `--namespace NAME` and `--crd NAME`. */
 import { EtcdError, kubernetes, pageBytesMax } from '@etcd-agent/etcd';
-import { coordinator, pinRerunOption } from '../../../base/advice/suggested-commands.js';
+import { pinRerunOption } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
@@ -9,8 +9,12 @@ import { withKeyRestoreSource } from '../../../operations/data/history/key-sourc
 import { openKeyClient } from '../../../operations/data/keys/failover-key-client.js';
 import { etcdRequestLimits } from '../../../operations/data/keys/plan/restore-plan.js';
 import { keyAccessFailure } from '../../../operations/data/keys/restore-failures.js';
-import type { RevisionRange } from '../../../operations/data/keys/restore-request.js';
-import { findObjectDeletion, findTargetObject } from '../../../operations/data/objects/find-deletion.js';
+import { formatRevisionRange, type RevisionRange } from '../../../operations/data/keys/restore-request.js';
+import {
+  findObjectDeletion,
+  findTargetObject,
+  listDeletionsAdvice,
+} from '../../../operations/data/objects/find-deletion.js';
 import { createLiveObjectReader } from '../../../operations/data/objects/live-reader.js';
 import { readDeletedObjects } from '../../../operations/data/objects/read-deleted.js';
 import {
@@ -37,7 +41,10 @@ export async function dataRestoreObjects(context: CommandContext, flags: Flags):
     if (target.kind === 'objects')
       return await withValueSpool(context.stateDir, async (spool) => {
         const request = { ...target, cluster, keyClient, spool, from: flags.from, only: flags.only };
-        return restore(context, await readDeletedObjects(context, request), flags);
+        const selection = await readDeletedObjects(context, request);
+        // The advice for an object that exists again deletes it, which would change the latest deletion.
+        pinRerunOption('--deleted', formatRevisionRange(selection.deleted));
+        return restore(context, selection, flags);
       });
     const isSourceChosen = (flags.from ?? flags.until ?? flags.revision) !== undefined;
     const revision = flags.deleted ? Number(flags.deleted.revision) : null;
@@ -84,18 +91,29 @@ async function restore(
   return selection.unavailable?.length && !flags.dryRun ? { exit: 'failed', ...view } : view;
 }
 
-function validateDeleted(flags: Flags): { kind: 'objects'; name: string; deleted: RevisionRange } {
-  const { deleted, all, overwrite, namespace, crd, until, revision, recoveryFile } = flags;
+function validateDeleted(flags: Flags): {
+  kind: 'objects';
+  name: string;
+  deleted: RevisionRange | undefined;
+} {
+  const { deleted, only, all, overwrite, namespace, crd, until, revision, recoveryFile } = flags;
   if (
-    deleted === undefined ||
+    (deleted === undefined && only.length === 0) ||
     all ||
     overwrite ||
     (namespace ?? crd ?? until ?? revision ?? recoveryFile) !== undefined
   )
     throw new Failure({
       exit: 'usage',
-      what: '--objects requires --deleted, and accepts no other selection than --only and --from',
-      next: `${coordinator()} data log /registry/   # prints the undo of each deletion`,
+      what: '--objects requires --only or --deleted, and accepts no other selection than --from',
+      next: listDeletionsAdvice('/registry/'),
+    });
+  // A name that cannot match would cost a search of the whole archive.
+  const malformed = only.find((name) => !/^\/?[^/]+(\/[^/]+)+$/.test(name));
+  if (malformed !== undefined)
+    throw new Failure({
+      exit: 'usage',
+      what: `--only expects KIND/[NAMESPACE/]NAME, such as deployment/blog/web, but got ${JSON.stringify(malformed)}`,
     });
   return { kind: 'objects', name: '', deleted };
 }

@@ -36,6 +36,8 @@ it.each([
   [{ prefix: '/a', deleted, revision }, '--deleted cannot'],
   [{ prefix: '/a', from: 'saved.db', revision }, 'specify --until'],
   [{ prefix: '/a' }, 'specify --until'],
+  [{ objects: true, only: ['web'] }, '--only expects'],
+  [{ objects: true, only: ['deployment//web'] }, '--only expects'],
   [{ objects: true }, '--objects requires'],
   [{ objects: true, deleted, overwrite: true }, '--objects requires'],
   [{ objects: true, deleted, namespace: 'shop' }, '--objects requires'],
@@ -51,6 +53,7 @@ it.each([
   { prefix: '/a', exact: true, revision },
   { all: true, deleted },
   { objects: true, deleted },
+  { objects: true, only: ['deployment/blog/web'] },
   { namespace: 'shop', revision },
 ])('accepts %j and opens the state directory', async (flags) => {
   await expect(restore(flags)).rejects.toThrow(MissingStateFailure);

@@ -18,7 +18,7 @@ import { renderTable } from '../../output/table.js';
 type Plan = kubernetes.RestorePlan;
 type Objects = readonly kubernetes.PlannedObject[];
 
-const listedRootsMax = 100;
+const unselectedRootsMax = 100;
 const sampleNamesMax = 5;
 const sampleCharsMax = 36;
 const actions = ['restore', 'keep', 'skip'] as const;
@@ -129,23 +129,28 @@ function restoredView(
 
 function rootLines({ roots, objects: selected }: ObjectSelection, listsAll: boolean): string[] {
   if (roots === undefined) return [];
-  const shown = listsAll ? roots : roots.slice(0, listedRootsMax);
+  const omitted = new Set(roots.filter(({ objects }) => objects === 0).slice(unselectedRootsMax));
+  const shown = roots.filter((root) => listsAll || !omitted.has(root));
   const rows = shown.map(({ name, objects }) => [name, objects === 0 ? 'not selected' : String(objects)]);
   return [
     renderTable(['DELETED', 'OBJECTS'], rows),
     ...(shown.length < roots.length
-      ? [`and ${roots.length - shown.length} more; --keys lists them all`]
+      ? [`and ${roots.length - shown.length} more that are not selected; --keys lists them all`]
       : []),
     ...(selected.some(({ resource }) => /^(replicasets|controllerrevisions|jobs)$/.test(resource))
       ? ['Owned Pods are not listed, because their controllers create new ones.']
       : []),
-    ...(roots.length > 1 ? ['To restore only some of them, add --only KIND/[NAMESPACE/]NAME for each.'] : []),
+    ...(roots.length > 1 ? ['To choose among them, pass --only KIND/[NAMESPACE/]NAME for each.'] : []),
     '',
   ];
 }
 
 function historyWarnings(selection: ObjectSelection): string[] {
-  return [...deletionWarnings(selection), ...unparsedKeyWarnings(selection)];
+  return [
+    ...(selection.selectionWarnings ?? []),
+    ...deletionWarnings(selection),
+    ...unparsedKeyWarnings(selection),
+  ];
 }
 
 function deletionWarnings({ target, deletion, unavailable = [] }: ObjectSelection): string[] {

@@ -91,6 +91,7 @@ it('skips a key that has acquired a lease in the cluster', () => {
 
 it.each([
   ['protobuf objects', 'k8s\0object', 2],
+  ['compressed objects', '\0k8s\x01deflated', 2],
   ['encrypted objects', 'k8s:enc:aescbc:v1:key1:text', 2],
   ['JSON objects', '{"apiVersion":"v1","kind":"Db","metadata":{"uid":"1"}}', 2],
   ['other values', '{"apiVersion":"v1"}', 1],

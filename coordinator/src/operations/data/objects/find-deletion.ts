@@ -9,7 +9,7 @@ import { localTimeText } from '../../../base/point-in-time.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readKeyHistory } from '../history/read-log.js';
 import { parseEscapedKey } from '../keys/key-text.js';
-import type { RevisionRange } from '../keys/restore-request.js';
+import { formatRevisionRange, type RevisionRange } from '../keys/restore-request.js';
 
 export interface ObjectDeletion extends CascadeDeleteSummary {
   readonly range: RevisionRange;
@@ -48,6 +48,30 @@ export function restoreObjectsCommand({ root, kind, name }: RestoreTarget): stri
   const prefix = kubernetes.defaultRegistryRoots.includes(root) ? '' : `${shellQuote(escapedKey(root))} `;
   const command = `${coordinator()} data restore ${prefix}--${kind}`;
   return kind === 'objects' ? command : `${command} ${shellQuote(escapedKey(name))}`;
+}
+
+/** The options of `data restore --objects`. */
+export interface UndoOptions {
+  /** The API server's prefix. */
+  readonly root: string;
+  /** Undefined for the latest deletion of the objects in `only`. */
+  readonly deleted: RevisionRange | undefined;
+  /** A snapshot that selects a history from before a restore. */
+  readonly from: string | undefined;
+  readonly only: readonly string[];
+}
+
+export function undoObjectsCommand({ root, from, deleted, only }: UndoOptions): string {
+  const options = [
+    ...(from === undefined ? [] : ['--from', from]),
+    ...(deleted === undefined ? [] : ['--deleted', formatRevisionRange(deleted)]),
+    ...only.flatMap((each) => ['--only', each]),
+  ];
+  return [restoreObjectsCommand({ root, kind: 'objects', name: '' }), ...options.map(shellQuote)].join(' ');
+}
+
+export function listDeletionsAdvice(root: string): string {
+  return `${coordinator()} data log ${shellQuote(escapedKey(root))}   # prints the undo of each deletion`;
 }
 
 export function describeTarget({ kind, name }: RestoreTarget): string {

@@ -1,6 +1,7 @@
 import { encodeMessage, encodeSegment } from '@etcd-agent/etcd';
 import { expect, it, vi } from 'vitest';
 import { certifiedCluster } from '../../../testing/certified-cluster.js';
+import { FakeKeyspace } from '../../../testing/fake-keyspace.js';
 import { temporaryFile } from '../../../testing/referenced-files.js';
 import { currentHistoryId } from '../../backup/history/resolve-recovery-target.js';
 import * as snapshots from '../../backup/snapshots/sources/snapshot-source.js';
@@ -35,10 +36,11 @@ async function setUp(objects: Uint8Array[], historyAfter: number | null = null) 
     cluster,
     root: '/registry/',
     deleted: { revision: '5', lastRevision: '8' },
+    keyClient: new FakeKeyspace({}).keyClient,
     spool: { store: () => 0 },
   };
-  return (only: string[] = [], from?: string) =>
-    readDeletedObjects(context, { ...request, only, from } as never);
+  return (only: string[] = [], from?: string, overrides = {}) =>
+    readDeletedObjects(context, { ...request, only, from, ...overrides } as never);
 }
 
 it('selects all objects that have a value, as of the revision before the deletion', async () => {
@@ -80,4 +82,17 @@ it.each<[string, Uint8Array[], number | null, string]>([
 ])('refuses a deletion that %s', async (_, objects, historyAfter, message) => {
   const read = await setUp(objects, historyAfter);
   await expect(read()).rejects.toThrow(message);
+});
+
+it('restores unrelated turnover only by name', async () => {
+  const read = await setUp([web, encodeMessage(keyOf('ci'), value, nameOf('ci'), 1n, 0n, 1n)]);
+  expect((await read()).objects).toMatchObject([{ name: 'web' }]);
+  expect((await read([nameOf('ci')])).objects).toMatchObject([{ name: 'ci' }]);
+});
+
+it('refers to data log if the agents cannot search by name', async () => {
+  const read = await setUp([web]);
+  await expect(read([nameOf('web')], undefined, { deleted: undefined })).rejects.toMatchObject({
+    parts: { where: expect.arrayContaining([expect.stringMatching(/newer etcd-agent.* data log /)]) },
+  });
 });

@@ -3,8 +3,7 @@
 import { decodeLatin1, formatKey, kubernetes, ProtobufMessage, readSegmentFile } from '@etcd-agent/etcd';
 import { withFileReader } from '@etcd-agent/platform';
 import { historyLimits, ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { shellQuote } from '../../../base/advice/shell-quote.js';
-import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { dataRestoreCommand } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
@@ -16,61 +15,71 @@ import {
 } from '../../backup/history/replay-on-hosts.js';
 import { currentHistoryId, withHistoryAgents } from '../../backup/history/resolve-recovery-target.js';
 import { withTemporarySnapshot } from '../../backup/snapshots/sources/snapshot-source.js';
-import { rankHosts } from '../history/choose-host.js';
+import { type HistoryHost, rankHosts } from '../history/choose-host.js';
 import { formatRevisionRange, type RevisionRange } from '../keys/restore-request.js';
-import { escapedKey, formatRoots, restoreObjectsCommand } from './find-deletion.js';
+import {
+  escapedKey,
+  formatRoots,
+  listDeletionsAdvice,
+  type UndoOptions,
+  undoObjectsCommand,
+} from './find-deletion.js';
+import { createLiveObjectReader } from './live-reader.js';
 import type { ObjectRestoreRequest, ObjectSelection } from './read-objects.js';
+import {
+  type ChosenDeletion,
+  chooseLatestDeletion,
+  type DeletedMember,
+  selectMembers,
+} from './select-named.js';
 
-interface DeletedRequest extends Pick<ObjectRestoreRequest, 'cluster' | 'keyClient' | 'spool'> {
-  /** The API server's prefix. */
-  readonly root: string;
-  readonly deleted: RevisionRange;
-  /** A snapshot that selects a history from before a restore. */
-  readonly from: string | undefined;
-  readonly only: readonly string[];
-}
+type DeletedRequest = UndoOptions & Pick<ObjectRestoreRequest, 'cluster' | 'keyClient' | 'spool'>;
 
-interface Member {
-  readonly root: string;
-  readonly name: string;
-  readonly object: kubernetes.SourceObject;
+interface HistorySource {
+  readonly history: string;
+  readonly hosts: readonly HistoryHost[];
 }
 
 export async function readDeletedObjects(
   context: CommandContext,
   request: DeletedRequest,
-): Promise<ObjectSelection> {
-  const { root, deleted, from, only } = request;
-  const members = await withHistoryAgents(request.cluster, (connections) =>
-    readFromHosts(context, connections, request),
+): Promise<ObjectSelection & { readonly deleted: RevisionRange }> {
+  const { root } = request;
+  const { members, deleted, only, warnings } = await withHistoryAgents(
+    request.cluster,
+    async (connections) => {
+      const source = await findSource(connections, request);
+      const chosen = await chooseDeletion(context, source, request);
+      return { ...chosen, members: await readFromHosts(context, source, request, chosen.deleted) };
+    },
   );
   if (members.length === 0)
     throw new Failure({
       exit: 'failed',
       what: `no deletion of a Kubernetes object began at revision ${formatRevisionRange(deleted)}`,
-      next: `${coordinator()} data log ${shellQuote(escapedKey(root))}   # prints the undo of each deletion`,
+      next: listDeletionsAdvice(root),
     });
-  const selected = new Set(only.length === 0 ? members : only.flatMap((name) => membersNamed(members, name)));
+  const resolved = { ...request, deleted, only };
+  const selected = selectMembers(members, resolved);
   const roots = [...kubernetes.indexBy(members, (member) => [member.root])].map(([name, family]) => ({
     name,
     objects: family.filter((member) => selected.has(member)).length,
   }));
   const name = formatRoots(roots.filter(({ objects }) => objects > 0).map((each) => each.name));
-  const target = { root, kind: 'objects', name } as const;
-  const objects = [...selected].map(({ object }) => object);
+  const objects = members.filter((member) => selected.has(member)).map(({ object }) => object);
   const sourceRevision = String(Number(deleted.revision) - 1);
-  const options = [
-    ...(from === undefined ? [] : ['--from', from]),
-    ...['--deleted', formatRevisionRange(deleted)],
-    ...only.flatMap((each) => ['--only', each]),
-  ];
   return {
-    ...request,
-    target,
+    ...resolved,
+    target: { root, kind: 'objects', name },
     roots,
-    command: [restoreObjectsCommand(target), ...options.map(shellQuote)].join(' '),
+    command: undoObjectsCommand(resolved),
     objects: objects.filter(({ bytes }) => bytes > 0),
     unavailable: objects.filter(({ bytes }) => bytes === 0).map(({ key }) => escapedKey(key)),
+    selectionWarnings: [
+      ...warnings,
+      ...omissionWarnings(members, selected),
+      ...(await terminationWarnings(request, objects, deleted)),
+    ],
     source: { revision: sourceRevision },
     sourceRevision,
     deletion: undefined,
@@ -78,12 +87,35 @@ export async function readDeletedObjects(
   };
 }
 
-async function readFromHosts(
-  context: CommandContext,
+function omissionWarnings(members: readonly DeletedMember[], selected: ReadonlySet<DeletedMember>): string[] {
+  const names = members
+    .filter((member) => !selected.has(member) && !member.isUnrelated)
+    .filter(({ object }) => object.relation === 'root' && object.content === undefined)
+    .map(({ name }) => name);
+  if (names.length === 0) return [];
+  return [
+    `${formatRoots([...new Set(names)])}: not selected, and the owner is unreadable; such a dependent needs its own --only`,
+  ];
+}
+
+async function terminationWarnings(
+  { keyClient, root }: DeletedRequest,
+  objects: readonly kubernetes.SourceObject[],
+  deleted: RevisionRange,
+): Promise<string[]> {
+  const range = { first: Number(deleted.revision), last: Number(deleted.lastRevision) };
+  const updated = await kubernetes.findOpaqueUpdates(createLiveObjectReader(keyClient), root, objects, range);
+  return updated.map((object) => {
+    const name = kubernetes.objectName(object, kubernetes.formatObjectKind(object));
+    const until = Math.min(range.first, Number(object.modRevision)) - 1;
+    return `${name} is unreadable and changed at the same time, so it may be terminating; if kubectl shows a deletionTimestamp: ${dataRestoreCommand(escapedKey(object.key), true)} --until ${until} --overwrite`;
+  });
+}
+
+async function findSource(
   connections: AgentConnections,
-  request: DeletedRequest,
-): Promise<Member[]> {
-  const { cluster, root, deleted, from } = request;
+  { cluster, from }: DeletedRequest,
+): Promise<HistorySource> {
   const current = await currentHistoryId(cluster);
   const { ranges, problems } = await queryRecoverableRanges(connections);
   const history =
@@ -97,46 +129,73 @@ async function readFromHosts(
       problems,
     );
   const archives = ranges.filter((range) => range.history === history);
+  return { history, hosts: await rankHosts(connections.links, archives, history !== current) };
+}
+
+async function chooseDeletion(
+  context: CommandContext,
+  { history, hosts }: HistorySource,
+  options: UndoOptions,
+): Promise<ChosenDeletion> {
+  const { root, deleted, only } = options;
+  if (deleted !== undefined) return { deleted, only, warnings: [] };
+  const params = { history, registry: root, names: only.map(kubernetes.normalizeObjectName) };
+  const search = await tryHostsInOrder(context, hosts, async ({ link }) => {
+    const node = link.nodeAddress.name;
+    const found = await context.progress.phase(`Find the latest deletion on ${node}`, () =>
+      ignoreUnknownMethod(link.call('history.findDeleted', params, historyLimits.replayMsMax)),
+    );
+    if (found !== undefined) return found;
+    throw new Failure({
+      exit: 'refused',
+      what: `--only without --deleted requires a newer etcd-agent on ${node}; instead: ${listDeletionsAdvice(root)}`,
+    });
+  });
+  return chooseLatestDeletion(options, search);
+}
+
+function readFromHosts(
+  context: CommandContext,
+  { history, hosts }: HistorySource,
+  request: DeletedRequest,
+  deleted: RevisionRange,
+): Promise<DeletedMember[]> {
   const params = {
     history,
-    registry: root,
+    registry: request.root,
     first: Number(deleted.revision),
     last: Number(deleted.lastRevision),
   };
-  return tryHostsInOrder(
-    context,
-    await rankHosts(connections.links, archives, history !== current),
-    async ({ link, warnings }) => {
-      const node = link.nodeAddress.name;
-      const found = await context.progress.phase(`Find the deleted objects on ${node}`, () =>
-        ignoreUnknownMethod(link.call('history.deletedObjects', params, historyLimits.replayMsMax)),
-      );
-      if (found === undefined)
-        throw new Failure({ exit: 'refused', what: `--objects requires a newer etcd-agent on ${node}` });
-      const members = await withTemporarySnapshot(
-        context,
-        'the deleted objects',
-        { link, snapshot: found.file },
-        (path) => readMembers(path, request),
-      );
-      const isTooOld =
-        (found.historyAfter ?? 0) >= params.first ||
-        (members.length > 0 && members.every(({ object }) => object.bytes === 0));
-      if (isTooOld)
-        throw new Failure({
-          exit: 'failed',
-          what: `the deletion began before the history on ${node}, which starts after revision ${found.historyAfter}`,
-        });
-      for (const warning of warnings) context.terminal.show(`warning: ${warning}`);
-      return members;
-    },
-  );
+  return tryHostsInOrder(context, hosts, async ({ link, warnings }) => {
+    const node = link.nodeAddress.name;
+    const found = await context.progress.phase(`Find the deleted objects on ${node}`, () =>
+      ignoreUnknownMethod(link.call('history.deletedObjects', params, historyLimits.replayMsMax)),
+    );
+    if (found === undefined)
+      throw new Failure({ exit: 'refused', what: `--objects requires a newer etcd-agent on ${node}` });
+    const members = await withTemporarySnapshot(
+      context,
+      'the deleted objects',
+      { link, snapshot: found.file },
+      (path) => readMembers(path, request),
+    );
+    const isTooOld =
+      (found.historyAfter ?? 0) >= params.first ||
+      (members.length > 0 && members.every(({ object }) => object.bytes === 0));
+    if (isTooOld)
+      throw new Failure({
+        exit: 'failed',
+        what: `the deletion began before the history on ${node}, which starts after revision ${found.historyAfter}`,
+      });
+    for (const warning of warnings) context.terminal.show(`warning: ${warning}`);
+    return members;
+  });
 }
 
 /** `history.deletedObjects` describes the file. */
-function readMembers(file: string, { root, spool }: DeletedRequest): Promise<Member[]> {
+function readMembers(file: string, { root, spool }: DeletedRequest): Promise<DeletedMember[]> {
   return withFileReader(file, async (readAt) => {
-    const members: Member[] = [];
+    const members: DeletedMember[] = [];
     for await (const { entries } of readSegmentFile(readAt, file, ''))
       for (const { data } of entries) {
         const fields = new ProtobufMessage(data);
@@ -154,25 +213,14 @@ function readMembers(file: string, { root, spool }: DeletedRequest): Promise<Mem
         } as const);
         members.push({
           root: fields.text(3),
-          name: kubernetes.objectName(path, kubernetes.formatObjectKind(object)),
+          // Without a value, only the agent knows the kind.
+          name: fields.flag(4)
+            ? fields.text(3)
+            : kubernetes.objectName(path, kubernetes.formatObjectKind(object)),
+          isUnrelated: fields.flag(6),
           object,
         });
       }
     return members;
   });
-}
-
-/** A root selects its dependents too. As in kubectl, a kind's group may be omitted. */
-function membersNamed(members: readonly Member[], typed: string): Member[] {
-  const named = members.filter(({ name, object }) =>
-    [name, name.replace(/^([^./]+)[^/]*/, '$1'), escapedKey(object.key)].includes(typed),
-  );
-  if (named.length === 0)
-    throw new Failure({
-      exit: 'usage',
-      what: `${typed} is not part of this deletion`,
-      cause: `--only expects KIND/[NAMESPACE/]NAME or a key; the roots are ${formatRoots([...new Set(members.map(({ root }) => root))])}`,
-      next: 'to list all roots, replace --only with --dry-run',
-    });
-  return members.filter((member) => named.some(({ name }) => name === member.root || name === member.name));
 }

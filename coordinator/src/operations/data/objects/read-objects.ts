@@ -31,6 +31,7 @@ export interface ObjectSelection extends Omit<ObjectRestoreRequest, 'target'> {
   readonly command?: string;
   /** The keys whose intact values precede the available history. */
   readonly unavailable?: readonly string[];
+  readonly selectionWarnings?: readonly string[];
   readonly objects: readonly kubernetes.SourceObject[];
   /** The deleted keys that are not among the objects, because their layout is unknown. */
   readonly unparsed?: readonly string[];

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { HistoryFile } from '../../testing/history-file.js';
-import { encryptedObject, storedObject } from '../../testing/kubernetes-objects.js';
+import { compressedObject, encryptedObject, storedObject } from '../../testing/kubernetes-objects.js';
 import { LogFilter } from '../log-filter.js';
-import { objectName, rootsByImportance } from './group-deletions.js';
+import { rootsByImportance } from './group-deletions.js';
+import { objectName } from './object-names.js';
 
 /** A step without a value is a delete. Revisions count from 1. */
 type Step = [path: string, value?: Buffer];
@@ -10,8 +11,7 @@ const pause = Array.from({ length: 5 }, (): Step => ['minions/busy', encryptedOb
 const json = (kind: string, metadata: object, more = {}) =>
   Buffer.from(JSON.stringify({ apiVersion: 'v1', kind, metadata: { uid: kind, ...metadata }, ...more }));
 
-/** Lists the rows, oldest first. Each has the revision of the value that its undo restores for each key. */
-async function rowsOf(steps: Step[], prefix = '/registry/') {
+async function filterOf(steps: Step[], prefix = '/registry/', stepMs = 1_250) {
   const { readAt } = new HistoryFile(
     steps.map(([path, value], at) => ({
       key: `/registry/${path}`,
@@ -19,9 +19,15 @@ async function rowsOf(steps: Step[], prefix = '/registry/') {
       isCreation: steps.slice(0, at).findLast(([other]) => other === path)?.[1] === undefined,
     })),
   );
-  const filter = new LogFilter(prefix, (older, newer) => newer - older > 4);
+  const filter = new LogFilter(prefix, (older, newer, ms = 5_000) => (newer - older) * stepMs > ms);
   await filter.open(readAt);
   await filter.readPast(readAt, 0);
+  return filter;
+}
+
+/** Lists the rows, oldest first. Each has the revision of the value that its undo restores for each key. */
+async function rowsOf(steps: Step[], prefix?: string, stepMs?: number) {
+  const filter = await filterOf(steps, prefix, stepMs);
   return filter
     .deletions(0, steps.length)
     .reverse()
@@ -30,13 +36,14 @@ async function rowsOf(steps: Step[], prefix = '/registry/') {
       restores: Object.fromEntries(
         filter
           .deletedObjects(deletion)
+          .filter(({ isUnrelated }) => !isUnrelated)
           .map(({ key, value }) => [key.slice('/registry/'.length), value?.revision]),
       ),
     }));
 }
 
 const web: Step[] = [
-  ['deployments/x/web', storedObject('Deployment/web')],
+  ['deployments/x/web', storedObject('Deployment/web', { release: 'shop' })],
   ['replicasets/x/web-1', storedObject('ReplicaSet/web-1', { owners: ['Deployment/web'] })],
 ];
 const secret: Step = ['secrets/x/leaked', storedObject('Secret/leaked')];
@@ -229,4 +236,99 @@ test('an encrypted Helm record that was deleted without an uninstall keeps its l
   expect(await restoredBy(record, record, record, deleted(record))).toEqual(['3']);
   expect(await restoredBy(secret, record, ...both)).toEqual(['1,2']);
   expect(await restoredBy(secret, record, record, record, ...pause, ...both)).toEqual(['1,4']);
+});
+
+const repeat = (length: number, steps: (at: number) => Step[]): Step[] =>
+  Array.from({ length }, (_, at) => steps(at)).flat();
+const idle = (length: number) => repeat(length, () => [pause[0]!]);
+const thing = (path: string): Step => [path, storedObject(`Thing/${path}`)];
+
+test.each<[string, (at: number) => string, boolean]>([
+  ['Pods in their own namespaces', (at) => `pods/ci-${at}/run`, true],
+  ['custom resources', (at) => `a.io/handles/h${at}`, true],
+  ['siblings of the accident', (at) => `roles/x/r${at}`, true],
+  ['a stock of old objects', (at) => `a.io/handles/h${at}`, false],
+])('steady deletions of %s neither join nor link two deletions', async (_, pathOf, isReplaced) => {
+  const accident = [thing('roles/x/a'), thing('configmaps/x/b')];
+  const stock = repeat(isReplaced ? 2 : 30, (at) => [thing(pathOf(at))]);
+  const byUser: Record<number, Step> = { 8: secret, 20: accident[0]!, 21: accident[1]! };
+  const work = repeat(30, (at) => [
+    isReplaced ? thing(pathOf(at + 2)) : pause[0]!,
+    [pathOf(at)],
+    byUser[at] ? deleted(byUser[at]) : pause[0]!,
+  ]);
+  const rows = await rowsOf([secret, ...accident, ...idle(100), ...stock, ...work]);
+  expect(rows).toContainEqual({ roots: 'secret/x/leaked', restores: { [secret[0]]: 1 } });
+  expect(rows).toContainEqual({
+    roots: 'thing/x/a,thing/x/b',
+    restores: { 'roles/x/a': 2, 'configmaps/x/b': 3 },
+  });
+});
+
+test.each([
+  ['a slow series of unrelated objects', 10, 1_000, 5],
+  ['a slow delete -f', 0, 1_000, 1],
+  ['a fast series', 30, 300, 1],
+])(
+  '%s has a bounded number of roots in a row, unless it is one command',
+  async (_, spacing, stepMs, rows) => {
+    const created = repeat(20, (at) => [thing(`roles/n${at}/r`), ...idle(spacing)]);
+    const series = repeat(20, (at) => [[`roles/n${at}/r`], ...idle(2)]);
+    expect(await rowsOf([...created, ...series], undefined, stepMs)).toHaveLength(rows);
+  },
+);
+
+test('a delete -f that alternates between kinds for two minutes is one row', async () => {
+  const objects = repeat(600, (at) => [thing(`kind${at % 12}s/x/o${at}`)]);
+  expect(await rowsOf([...objects, ...objects.map(deleted)], undefined, 200)).toHaveLength(1);
+});
+
+test('an object that was created during a deletion is not part of it', async () => {
+  const hook = thing('roles/x/hook');
+  expect(await restoredBy(secret, deleted(secret), hook, deleted(hook))).toEqual(['1', '3']);
+});
+
+const readableRecord = (status: string): Step => [
+  helmRecord('shop.v1')[0],
+  json('Secret', { labels: { owner: 'helm', status } }),
+];
+const opaqueRecord = helmRecord('shop.v1');
+
+test.each<[string, Step[], Step]>([
+  ['readable', ['pending-install', 'deployed'].map(readableRecord), readableRecord('uninstalling')],
+  ['encrypted', [opaqueRecord, opaqueRecord], opaqueRecord],
+  ['older than the encryption', ['pending-install', 'deployed'].map(readableRecord), opaqueRecord],
+  ['encrypted and was restored', [pause[0]!, opaqueRecord], opaqueRecord],
+])('a long uninstall returns as deployed and alone if its record is %s', async (_, installed, mark) => {
+  const uninstall = [
+    mark,
+    ...pause,
+    deleted(web[0]!),
+    ...idle(30),
+    deleted(secret),
+    ...idle(30),
+    deleted(mark),
+  ];
+  expect(await rowsOf([...installed, web[0]!, secret, ...pause, ...uninstall])).toMatchObject([
+    { roots: 'helm-release/x/shop,deployment/x/web', restores: { [mark[0]]: 2 } },
+    { roots: 'secret/x/leaked' },
+  ]);
+});
+
+test('a release from before encryption returns as it was restored, or as it was encrypted since', async () => {
+  const start = [web[0]!, readableRecord('deployed')];
+  const uninstall = [opaqueRecord, deleted(web[0]!), deleted(opaqueRecord)];
+  expect(await restoredBy(...start, ...uninstall)).toEqual(['1,2']);
+  expect(await restoredBy(...start, opaqueRecord, ...idle(800), ...uninstall)).toEqual(['1,3']);
+});
+
+test('a name finds its latest deletion, also once the object is compressed', async () => {
+  const compressed: Step = [web[0]![0], compressedObject];
+  const filter = await filterOf([web[0]!, deleted(compressed), compressed, deleted(compressed)]);
+  const latest = { matches: [{ first: 4, last: 4, previous: { first: 2 } }] };
+  expect(filter.findNamed(['deployment/x/web', 'deployments/x/web', 'deployment/x/wbe'])).toMatchObject([
+    latest,
+    latest,
+    { matches: [], similar: ['deployment/x/web'] },
+  ]);
 });

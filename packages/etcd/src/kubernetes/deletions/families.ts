@@ -10,13 +10,14 @@ import {
   resourceNames,
 } from '../key-layout.js';
 import type { ObjectRemoval, ObjectRemovals } from '../removals.js';
+import { findTurnover } from './turnover.js';
 
 export interface Family {
   readonly root: ObjectRemoval;
   /** Oldest first, beginning with the root. */
   readonly members: ObjectRemoval[];
   /** Autoscalers delete Nodes, so a Node is never part of another deletion. */
-  readonly cause: 'user' | 'routine' | 'node';
+  cause: 'user' | 'turnover' | 'routine' | 'node';
 }
 
 /** Returns the family of each object that an API server removed, oldest removal first. */
@@ -42,7 +43,16 @@ export function findFamilies(
     latest.set(removal.path.key, removal);
     if (removal.uid !== undefined) latest.set(removal.uid, removal);
   }
+  const roots = [...new Set(families.values())]
+    .filter(({ cause }) => cause === 'user')
+    .map(({ root }) => root);
+  for (const root of findTurnover(roots, isApart)) families.get(root)!.cause = 'turnover';
   return families;
+}
+
+/** Whether the family can share a deletion with others of the same cause. */
+export function isGroupable({ cause }: Family): boolean {
+  return cause === 'user' || cause === 'turnover';
 }
 
 /** A Namespace or CRD whose mark was compacted precedes its contents. */

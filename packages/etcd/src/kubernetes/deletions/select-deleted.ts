@@ -4,16 +4,22 @@ import type { RevisionGapPredicate } from '../cascades.js';
 import { indexBy } from '../index-by.js';
 import { helmReleaseAt } from '../key-layout.js';
 import type { IntactValue, ObjectRemoval } from '../removals.js';
-import type { Family } from './families.js';
-import { type Deletion, familiesByImportance, objectName } from './group-deletions.js';
+import { type Family, isGroupable } from './families.js';
+import { commandMsMax, type Deletion, familiesByImportance } from './group-deletions.js';
+import { objectName } from './object-names.js';
 
 type RootRange = Pick<Deletion, 'first' | 'last'>;
+
+/** Between the mark of its record and the first delete, Helm runs API discovery and parses the manifests. */
+const helmPreparationMsMax = 60_000;
 
 export interface DeletedObject {
   readonly key: string;
   /** The `objectName` of its root. */
   readonly root: string;
   readonly isRoot: boolean;
+  /** Set for turnover that only coincided with a user's deletion. */
+  readonly isUnrelated: boolean;
   /** Undefined if it precedes the history that was read. */
   readonly value: IntactValue | undefined;
 }
@@ -38,19 +44,26 @@ export function selectDeleted(
   // A listing that a compaction had cut names a later change than the root's first.
   const families = [...new Set(all)]
     .filter(({ root }) => (first <= root.revision && root.revision <= last) || root.revisions.includes(first))
-    .filter(({ cause }) => cause === 'user' || first === last);
-  const uninstalled = newestHelmVersions(families);
+    .filter((family) => isGroupable(family) || first === last);
+  const isByUser = families[0]?.cause === 'user';
+  const uninstalled = newestHelmVersions(families.filter(({ cause }) => cause !== 'turnover'));
   // A controller may have recreated an object, which was then deleted again.
   const removals = families.flatMap(({ members }) => members).sort((a, b) => b.revision - a.revision);
   const firstRemovals = new Map(removals.map((each) => [each.path.key, each]));
   const selected: DeletedObject[] = [];
-  for (const { root, members } of familiesByImportance(families))
+  for (const { root, members, cause } of familiesByImportance(families))
     for (const member of members) {
       const { key } = member.path;
       if (firstRemovals.get(key) !== member || !mayBeSelected(member, range)) continue;
-      const isUninstalled = uninstalled.has(member) && member.uid === undefined;
-      const value = isUninstalled ? valueBeforeUninstall(member, first, isApart) : member.values[0];
-      selected.push({ key, root: objectName(root.path, root.kind), isRoot: member === root, value });
+      const isUninstalled = uninstalled.has(member) && member.values[0]?.isOpaque;
+      const value = isUninstalled ? valueBeforeUninstall(member, families, first, isApart) : member.values[0];
+      selected.push({
+        key,
+        root: objectName(root.path, root.kind),
+        isRoot: member === root,
+        isUnrelated: isByUser && cause === 'turnover',
+        value,
+      });
     }
   return selected;
 }
@@ -74,15 +87,30 @@ function newestHelmVersions(families: readonly Family[]): Set<ObjectRemoval> {
  * the deletion, so the update that lasted longest is taken as the deployed one.
  */
 function valueBeforeUninstall(
-  { values }: ObjectRemoval,
+  { values, helmRelease }: ObjectRemoval,
+  families: readonly Family[],
   first: number,
   isApart: RevisionGapPredicate,
 ): IntactValue | undefined {
   const [newest, ...earlier] = values;
-  if (newest === undefined || newest.isCreation || earlier[0]?.isCreation) return newest;
-  if (newest.revision < first && isApart(newest.revision, first)) return newest;
+  const hasObjects = families.some(
+    ({ root }) => root.helmRelease === helmRelease && !helmReleaseAt(root.path),
+  );
+  const delayMs = hasObjects ? helmPreparationMsMax : undefined;
+  if (newest === undefined || newest.isCreation || isApart(newest.revision, first, delayMs)) return newest;
+  const oldest = earlier.at(-1);
+  if (oldest === undefined) return undefined;
+  const updated = values.at(-2)!.revision;
+  // A release from before encryption was deployed. The API server may need a copy that was encrypted since.
+  if (!oldest.isOpaque && !isApart(updated, first, commandMsMax)) return oldest;
+  if (oldest.isCreation) {
+    // An earlier undo has created the record as deployed, if only the uninstall has updated it.
+    const isUninstall = earlier.length === 1 || !isApart(updated, first);
+    if (isUninstall && isApart(oldest.revision, updated)) return oldest;
+    if (earlier.length === 1) return newest;
+  }
   return earlier
     .map((value, at) => ({ value, lasted: values[at]!.revision - value.revision }))
-    .filter(({ value }) => !value.isCreation)
+    .filter(({ value }) => value.isOpaque && !value.isCreation)
     .sort((a, b) => b.lasted - a.lasted)[0]?.value;
 }

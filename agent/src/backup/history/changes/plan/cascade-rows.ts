@@ -47,7 +47,9 @@ export function withCascadingDeletes(
   );
 }
 
-const namedRootsMax = 3;
+/** The undo names every root, so this also bounds its command line. A larger deletion lists only a sample. */
+export const rootNamesBytesMax = 16 * 1024;
+const sampledRoots = 3;
 
 export interface DeletionSummary {
   readonly deletion: kubernetes.Deletion;
@@ -93,12 +95,15 @@ export function describeDeletion(
     objects: {
       registry: roots[0]!.path.root,
       lastRootRevision: last,
-      names: names.slice(0, namedRootsMax).map((name) => name.slice(0, historyLimits.keyBytesMax)),
+      names:
+        Buffer.byteLength(JSON.stringify(names)) <= rootNamesBytesMax
+          ? names
+          : names.slice(0, sampledRoots).map((name) => name.slice(0, historyLimits.keyBytesMax)),
       roots: names.length,
       isTerminating: roots.some(
         ({ isDeleted, nextRevision }) => !isDeleted && !Number.isFinite(nextRevision),
       ),
-      isRoutine: families.every(({ cause }) => cause === 'routine'),
+      isRoutine: kubernetes.isBackgroundDeletion(deletion),
     },
   };
 }

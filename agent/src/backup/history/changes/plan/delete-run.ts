@@ -59,12 +59,13 @@ export function areRevisionsFarApart(
   samples: readonly RevisionSample[],
   older: number,
   newer: number,
+  ms: number = sampleAgeMsMax,
 ): boolean {
   const fromMs = revisionSamplesAround(samples, older)?.[0].atMs;
   const untilMs = revisionSamplesAround(samples, newer)?.[0].atMs;
   return fromMs === undefined || untilMs === undefined
-    ? newer - older > revisionsApartMax
-    : untilMs - fromMs > sampleAgeMsMax;
+    ? newer - older > revisionsApartMax * Math.max(1, ms / sampleAgeMsMax)
+    : untilMs - fromMs > ms;
 }
 
 function track(keys: Set<string>, key: string): void {
