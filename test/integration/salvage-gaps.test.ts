@@ -181,6 +181,26 @@ test('the snapshot from just after a restore is an unconfirmed base, which a sou
   expect(await salvage([members[0]!], afterRestore)).toMatchObject({ grade: 'noDamageFound', keys: 1_009 });
 });
 
+test('two sound members outvote a changed value', async () => {
+  const changed = copyOf(members[0]!, (file) => file.write('!', file.indexOf('<large>')));
+  expect((await salvage([changed, ...members.slice(1)])).state).toEqual(served);
+});
+
+test("another cluster's file is not recommended as a backup, or combined with a damaged database", async () => {
+  const foreign = join(createWorkspace('foreign'), 'foreign.db');
+  await withMember(binaries, undefined, async (etcd) => {
+    await putKeys(etcd, 'foreign', 1_100);
+    await saveSnapshot(etcd, binaries, foreign);
+  });
+  expect(await salvage([members[0]!], foreign)).toMatchObject({
+    grade: 'noDamageFound',
+    backup: { isBetter: false },
+  });
+  const args = salvageArguments('out.db', [copyOf(members[0]!, zeroHeader), foreign], binaries);
+  const outcome = await runProgram(programPaths.coordinator, args, { cwd: createWorkspace('output') });
+  expect(outcome.code, describeOutcome(outcome)).toBe(6);
+});
+
 describe('the log alone is not graded exact', () => {
   test('if the database was copied into a new member', async () => {
     const dataDir = await withMember(binaries, undefined, async (etcd) => etcd.dataDir);
@@ -205,10 +225,7 @@ describe('the log alone is not graded exact', () => {
   const old = etcdBinaries('3.5.16');
 
   /** `dropEntries` runs between a crash and the restart of the first member alone. */
-  async function expectDatabaseToWin(
-    size: number,
-    dropEntries: (etcd: GatewayEtcd) => void,
-  ): Promise<string> {
+  async function expectDatabaseToWin(size: number, dropEntries: (etcd: GatewayEtcd) => void): Promise<void> {
     const backup = join(createWorkspace('backup'), 'backup.db');
     const cluster = await createCluster(size);
     const etcd = cluster[0]!;
@@ -233,7 +250,7 @@ describe('the log alone is not graded exact', () => {
       expect(result.state).toEqual(state);
       expect(result.grade).not.toBe('exact');
     }
-    return etcd.dataDir;
+    expect((await salvage([join(etcd.dataDir, 'member/wal')], undefined, old)).grade).toBe('incomplete');
   }
 
   test('if --force-new-cluster has dropped an applied entry', async () => {
@@ -243,13 +260,12 @@ describe('the log alone is not graded exact', () => {
   });
 
   test('if etcd has cut off its WAL at a zeroed sector', async () => {
-    const dataDir = await expectDatabaseToWin(1, (etcd) =>
+    await expectDatabaseToWin(1, (etcd) =>
       editFile(walFiles(etcd.dataDir)[0]!, (file) => {
         const sector = Math.ceil(file.indexOf('<second 8>') / 512) * 512;
         file.fill(0, sector, sector + 512);
       }),
     );
-    expect((await salvage([join(dataDir, 'member/wal')], undefined, old)).grade).toBe('incomplete');
   });
 });
 

@@ -44,7 +44,10 @@ export function gradeSalvage(plan: SalvagePlan, outcome?: SalvageOutcome): Salva
     caveats.push(
       'Later writes leave no trace if they are only on another disk, or if the end of the WAL was erased.',
     );
-  const end = isAtTarget ? `revision ${outcome.revision}` : `raft entry ${lastIndex}`;
+  const end =
+    outcome !== undefined && (isAtTarget || lastIndex === 0)
+      ? `revision ${outcome.revision}`
+      : `raft entry ${lastIndex}`;
   const summaries = {
     exact: `Exact up to ${end}.`,
     noDamageFound: `No damage found in the result, which ends at ${end}.`,
@@ -67,6 +70,6 @@ function lostRevisions({ witnesses }: SalvagePlan, outcome: SalvageOutcome | und
 function describeLostRange({ unit, first, last }: LostRange): string {
   const [one, many] = unit === 'entries' ? ['Raft entry', 'Raft entries'] : ['Revision', 'Revisions'];
   if (last === null)
-    return `${many} after ${first - 1} are lost, if there were any: the end of the log is unreadable.`;
+    return `${many} after ${first - 1} are lost, if there were any: the end of the log is unreadable or missing.`;
   return first === last ? `${one} ${first} is lost.` : `${many} ${first} to ${last} are lost.`;
 }

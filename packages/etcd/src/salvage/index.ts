@@ -4,9 +4,10 @@ export { gradeSalvage, type SalvageGrade, type SalvageOutcome } from './grade.js
 export { matchBase } from './match-base.js';
 export { newestReadableRecord } from './newest-readable.js';
 export { planSalvage, type SalvageDecision, type SalvageRequest } from './plan-salvage.js';
-export type { OtherCopy } from './repair/fill-sources.js';
+export { haveDifferentHistories, type OtherCopy } from './repair/fill-sources.js';
 export { type Fill, type RepairJob, repairTree, type TreeRepair } from './repair/repair-tree.js';
 export type * from './sources.js';
+export { identifiesRecord } from './sources.js';
 export { contradictingWitness } from './stored-records.js';
 export { previousTransaction, type SurveyedDatabase, surveyDatabase } from './survey-database.js';
 export { isBrokenSegment, type SurveyedWal, surveyWal } from './survey-wal.js';

@@ -6,7 +6,7 @@ import { ifDamaged } from './if-damaged.js';
 import { leafRecords, type TreeRecord } from './repair/leaf-records.js';
 import { LogEvidence } from './repair/log-evidence.js';
 import { PageIndex } from './repair/page-index.js';
-import type { RecordFingerprint } from './sources.js';
+import { type RecordFingerprint, revisionFingerprint } from './sources.js';
 import { decodeStoredRecord } from './stored-records.js';
 
 /** Returns undefined unless a record has a higher revision than `known`. */
@@ -21,7 +21,10 @@ export async function newestReadableRecord(
     const record =
       page && leafRecords(page, pages.file.meta.pageBytes, new LogEvidence()).findLast(hasSoundRevision);
     if (record !== undefined && isNewer(record.revision))
-      newest = decodeStoredRecord(record.entry).fingerprint;
+      newest =
+        record.kind === 'put'
+          ? decodeStoredRecord(record.entry).fingerprint
+          : revisionFingerprint(record.revision);
   };
   for (const id of pages.leavesBetween(known + 1, pages.highestRevision).reverse())
     if (isNewer(pages.last[id]!)) await pages.file.page(id).then(consider).catch(ifDamaged);

@@ -219,3 +219,11 @@ test('a later term that was never committed does not discard the end that contin
   const logs = [wal('a', [run(80, 100, { terms })]), tail, archive(10, 105, 7)];
   expect(decide({ logs, bases: [snapshot(20)] }).best.lastIndex).toBe(110);
 });
+
+test("a result that lacks a database's last deletions is incomplete", () => {
+  const databases = [{ ...database('a', 90), newest: { revision: 88 } }];
+  const { best } = decide({ logs: [wal('a', [run(50, 100)])], bases: [snapshot(60)], databases });
+  expect(gradeSalvage(best, { revision: 89, isAtTarget: false }).lost).toMatchObject([
+    { first: 90, last: 90 },
+  ]);
+});

@@ -7,6 +7,7 @@ import {
   type LogPiece,
   type LogSurvey,
   type LostRange,
+  revisionFingerprint,
   type SalvageBase,
   type SalvagePlan,
   type SalvageSources,
@@ -70,7 +71,7 @@ export function planSalvage(sources: SalvageSources, request: SalvageRequest): S
     const pieces = piecesBetween(runs, start, end, base.owner);
     const lastIndex = Math.max(base.index, pieces.at(-1)?.last ?? 0);
     plans.push({
-      base,
+      base: { ...base, warnings: [...base.warnings, ...droppedEntries(sources, base.index, lastIndex)] },
       pieces,
       lastIndex,
       uncommitted: Math.max(0, lastIndex - committed),
@@ -151,10 +152,21 @@ function lostEntries({ logs }: SalvageSources, lastIndex: number, knownIndex: nu
   return [{ unit: 'entries', first: lastIndex + 1, last: lastIndex < knownIndex ? knownIndex : null }];
 }
 
+function droppedEntries({ logs }: SalvageSources, after: number, last: number): string[] {
+  const index = logs.find(({ droppedAt = 0 }) => after < droppedAt && droppedAt <= last)?.droppedAt;
+  if (index === undefined) return [];
+  return [`--force-new-cluster dropped writes at raft entry ${index}, which the member may have applied`];
+}
+
 function witnessesFor(base: SalvageBase, { databases }: SalvageSources): SalvagePlan['witnesses'] {
   return databases
     .filter(({ owner }) => base.kind !== 'database' || owner !== base.owner)
-    .flatMap(({ newest, owner, name }) => (newest === null ? [] : [{ ...newest, owner, name }]));
+    .flatMap(({ newest, base: own, owner, name }) => {
+      if (newest === null) return [];
+      const deletions =
+        own !== null && own.revision > newest.revision ? [revisionFingerprint(own.revision)] : [];
+      return [newest, ...deletions].map((fingerprint) => ({ ...fingerprint, owner, name }));
+    });
 }
 
 function bestFirst(a: SalvagePlan, b: SalvagePlan): number {

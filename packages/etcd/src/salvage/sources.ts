@@ -39,6 +39,8 @@ export interface LogSurvey {
   readonly hasDamagedEnd: boolean;
   /** Whether the log shows a bootstrap with an empty database. The log of a restored cluster starts at index 1 too. */
   readonly startsEmpty: boolean;
+  /** The index from which `--force-new-cluster` last dropped entries. The member may have applied them. */
+  readonly droppedAt?: number | undefined;
 }
 
 /** Identifies a record without its value, which may be damaged. Every database of the same history has the same one. */
@@ -47,6 +49,15 @@ export interface RecordFingerprint {
   /** The record's position within its revision. */
   readonly sub: number;
   readonly digest: string;
+}
+
+/** Shows only that the revision existed, as a deletion does. */
+export function revisionFingerprint(revision: number): RecordFingerprint {
+  return { revision, sub: 0, digest: '' };
+}
+
+export function identifiesRecord({ digest }: RecordFingerprint): boolean {
+  return digest !== '';
 }
 
 /** In order of preference. Only a snapshot and an empty database are protected against changed values. */

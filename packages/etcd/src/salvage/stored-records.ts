@@ -6,7 +6,7 @@ import { type BoltEntry, BoltError } from '../disk/bolt-page.js';
 import { readStoreState } from '../integrity/lost-records.js';
 import { isRevisionKey, revisionOf } from '../integrity/record-check.js';
 import { encodeMessage, ProtobufMessage } from '../protobuf.js';
-import type { RecordFingerprint, SalvagePlan } from './sources.js';
+import { identifiesRecord, type RecordFingerprint, type SalvagePlan } from './sources.js';
 
 export interface StoredRecord {
   readonly fingerprint: RecordFingerprint;
@@ -61,27 +61,16 @@ export async function contradictingWitness(
   const { compacted } = await readStoreState(file);
   const contradicting: SalvagePlan['witnesses'][number][] = [];
   let confirmed = 0;
-  for (const witness of witnesses.filter((each) => each.revision <= revision)) {
-    const record = await recordAt(file, witness);
-    if (record?.fingerprint.digest === witness.digest) confirmed = Math.max(confirmed, witness.revision);
-    else if (record !== undefined || witness.revision > compacted) contradicting.push(witness);
+  for (const witness of witnesses.filter((each) => identifiesRecord(each) && each.revision <= revision)) {
+    const key = Buffer.alloc(revisionKeyBytes, '_');
+    key.writeBigUInt64BE(BigInt(witness.revision), 0);
+    key.writeBigUInt64BE(BigInt(witness.sub), 9);
+    const value = await file.get(await keyBucket(file), key.toString('latin1'));
+    if (value !== undefined && decodeStoredRecord({ key, value }).fingerprint.digest === witness.digest)
+      confirmed = Math.max(confirmed, witness.revision);
+    else if (value !== undefined || witness.revision > compacted) contradicting.push(witness);
   }
   return contradicting.find((each) => each.revision > confirmed);
-}
-
-async function recordAt(
-  file: BoltFile,
-  { revision, sub }: RecordFingerprint,
-): Promise<StoredRecord | undefined> {
-  const put = Buffer.alloc(revisionKeyBytes, '_');
-  put.writeBigUInt64BE(BigInt(revision), 0);
-  put.writeBigUInt64BE(BigInt(sub), 9);
-  const deletion = Buffer.concat([put, Buffer.from('t')]);
-  for (const key of [put, deletion]) {
-    const value = await file.get(await keyBucket(file), key.toString('latin1'));
-    if (value !== undefined) return decodeStoredRecord({ key, value });
-  }
-  return undefined;
 }
 
 async function keyBucket(file: BoltFile): Promise<BoltBucket> {

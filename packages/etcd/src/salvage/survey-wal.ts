@@ -8,7 +8,7 @@ import type { LogEntry, LogSegment } from '../history/segment.js';
 import { firstIndexOf } from '../history/wal-ranges.js';
 import { clusterIdFromUint64 } from '../ids.js';
 import { MalformedDataError, ProtobufMessage } from '../protobuf.js';
-import type { LogDamage, LogPiece, LogSurvey } from './sources.js';
+import type { LogDamage, LogPiece, LogPosition, LogSurvey } from './sources.js';
 import { type LocatedRun, termAt, WalRuns, type WalSpan } from './wal-runs.js';
 import { type ScannedRecord, WalScanner } from './wal-scanner.js';
 
@@ -26,6 +26,7 @@ interface OriginalEnd {
 
 /** A survey lists at most this many runs and damaged parts, and omits the oldest. */
 const listedMax = 256;
+const normalEntry = 0;
 const segmentBytes = 2 * 1024 ** 2;
 
 /** etcd begins the next file as soon as one has this size. */
@@ -73,6 +74,9 @@ class WalSurveyor {
   private knownIndex: number;
   private hasDamagedEnd = false;
   private isRestored = false;
+  /** The last entry with a request. */
+  private lastRequest: LogPosition | undefined;
+  private droppedAt: number | undefined;
   private previous: ScannedRecord | undefined;
 
   constructor(private readonly originals: readonly OriginalEnd[]) {
@@ -106,6 +110,7 @@ class WalSurveyor {
       hasDamagedEnd: this.hasDamagedEnd,
       // A restore writes its snapshot record before the first election.
       startsEmpty: first?.after === 0 && first.terms.length > 1 && !this.isRestored,
+      ...(this.droppedAt !== undefined && { droppedAt: this.droppedAt }),
     };
   }
 
@@ -136,8 +141,18 @@ class WalSurveyor {
       if (!this.hasDamagedEnd) this.addDamage({ file, offset: start.offset, bytes: 0 });
       return;
     }
+    this.noteReplacement(entry);
     this.log.addEntry(entry, file, start);
     this.hasDamagedEnd = false;
+  }
+
+  /** A leader begins its term with an empty entry, so only `--force-new-cluster` replaces a request with a member change. */
+  private noteReplacement({ index, term, type, data }: RaftEntry): void {
+    if (this.lastRequest !== undefined && index <= this.lastRequest.index) {
+      if (type !== normalEntry && term >= this.lastRequest.term) this.droppedAt = index;
+      this.lastRequest = undefined;
+    }
+    if (type === normalEntry && data.length > 0) this.lastRequest = { index, term };
   }
 
   private addFields(type: number, fields: ProtobufMessage): boolean {

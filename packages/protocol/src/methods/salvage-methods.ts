@@ -41,6 +41,7 @@ const logSchema = z.strictObject({
   knownIndex: count,
   hasDamagedEnd: z.boolean(),
   startsEmpty: z.boolean(),
+  droppedAt: count.optional(),
 });
 
 const databaseSchema = z.strictObject({

@@ -113,7 +113,7 @@ test.each([
   "a result from a %s base and etcd1's log that lacks a record of %s is rejected: %s",
   async (kind, owner, isRejected) => {
     const result = salvageWithReplay({ kind }, 'unknown', {
-      witnesses: [{ owner, revision: 9, sub: 0, digest: '' }],
+      witnesses: [{ owner, revision: 9, sub: 0, digest: 'other' }],
     });
     if (isRejected) await expect(result).rejects.toThrow(HistoryMismatchError);
     else expect(await result).toEqual([6, 7]);

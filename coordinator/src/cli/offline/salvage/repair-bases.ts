@@ -8,7 +8,13 @@ import { salvage, zeroedWarnings } from '@etcd-agent/etcd';
 import { withFileReader } from '@etcd-agent/platform';
 import { requireSpace } from './output-file.js';
 import { type Candidate, repairedPlan } from './plan/candidates.js';
-import { allDatabases, areIndependent, type FoundDatabase, isOfCluster } from './plan/findings.js';
+import {
+  allDatabases,
+  areIndependent,
+  type FoundDatabase,
+  isOfCluster,
+  refuseForeignRecords,
+} from './plan/findings.js';
 import type { SourceProblem } from './plan/source-report.js';
 import { type LocalSalvage, readLog } from './run-plan.js';
 
@@ -50,6 +56,7 @@ export async function* repairBases(
       problems.push({ name, text: `it cannot be repaired: ${repair.reason}` });
       continue;
     }
+    refuseForeignRecords(database, repair.contradicting, findings);
     for (const other of repair.contradicting)
       problems.push({
         name: other,

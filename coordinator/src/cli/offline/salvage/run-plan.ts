@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { loadOfflineCore, type RestoreTool, type SalvageResult } from '@etcd-agent/agent';
-import type { LogSegment, salvage } from '@etcd-agent/etcd';
+import { type LogSegment, type salvage, salvageMemberName } from '@etcd-agent/etcd';
 import { FileError, isInputCopied, linuxFiles } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../../base/advice/retry.js';
@@ -37,8 +37,6 @@ const walFileBytes = 64 * 1024 ** 2;
 const replayBytes = 3 * walFileBytes;
 /** The settings of the source cluster are unknown. */
 const etcdDefaults = { heartbeatInterval: 100, electionTimeout: 1000, quotaBytes: 2 * 1024 ** 3 };
-/** Unlike the default name, this does not mark the result as a managed cluster's own. */
-const memberName = '_salvage';
 
 /** @param baseFile undefined for an empty base */
 export async function runPlan(
@@ -71,7 +69,12 @@ export async function runPlan(
         target: until === undefined ? 'end' : { revision: until, index: 0 },
         directory,
         allowsUnconfirmed: plan.base.name === findings.snapshot?.name,
-        replay: replay && { ...etcdDefaults, ...replay, memberName, reserveBytes: walFileBytes },
+        replay: replay && {
+          ...etcdDefaults,
+          ...replay,
+          memberName: salvageMemberName,
+          reserveBytes: walFileBytes,
+        },
       }),
     );
     const keys = await progress.phase('Counting the keys', () => countKeys(result.path));

@@ -18,6 +18,7 @@ import type { PhaseReporter } from '../../../base/progress.js';
 import { checkSnapshotFile, optimizeScansOf } from '../../../operations/backup/snapshots/snapshot-file.js';
 import { refusePackedFile } from '../packed-file.js';
 import { copyReadablePages, ifBadSector, skippingBadSectors } from './bad-sectors.js';
+import { withOutvoted } from './compare-members.js';
 import type { InputDirectory } from './input-directories.js';
 import { requireSpace } from './output-file.js';
 import type { Findings, FoundDatabase, FoundWal } from './plan/findings.js';
@@ -51,7 +52,8 @@ export async function surveyInputs(
       ),
     );
   }
-  return settleZeros({ directories, wals, databases, snapshot });
+  const findings = await settleZeros({ directories, wals, databases, snapshot });
+  return { ...findings, databases: await withOutvoted(findings.databases, report) };
 }
 
 async function surveyWal(source: salvage.SourceName, segments: readonly string[]): Promise<FoundWal> {

@@ -2,12 +2,12 @@
 
 import { salvage } from '@etcd-agent/etcd';
 import { linuxFiles, withFileReader } from '@etcd-agent/platform';
-import { type Candidate, fallsShort, rankCandidates, withoutLog } from './plan/candidates.js';
+import { compareWithBackup } from './compare-backup.js';
+import { type Candidate, fallsShort, rankCandidates, usedSources, withoutLog } from './plan/candidates.js';
 import { allDatabases } from './plan/findings.js';
 import { foreignBase, forkedLogs, nothingUsable, targetTooEarly, targetTooLate } from './plan/refusals.js';
 import {
   type Backup,
-  backupAdvantage,
   type CountedResult,
   deservesComparison,
   isBetter,
@@ -21,7 +21,6 @@ import {
   type SourceReport,
 } from './plan/source-report.js';
 import { repairBases } from './repair-bases.js';
-import { countKeys } from './result-keys.js';
 import { type LocalSalvage, readLog, runPlan } from './run-plan.js';
 
 export interface Salvaged extends CountedResult {
@@ -72,7 +71,10 @@ export async function tryPlans(job: LocalSalvage): Promise<Salvaged> {
     terminal.show(`warning: cannot use ${describeBase(plan.base)}: ${attempt.reason}`);
     problems.push({ name: plan.base.name, text: attempt.reason, failedReplay: true });
   }
-  if (best !== undefined) return compareWithBackup(job, best, problems);
+  if (best !== undefined) {
+    const compared = await compareWithBackup(job, best, problems);
+    return { ...compared, sources: reportSources(findings, problems, usedSources(best)) };
+  }
 
   const until = request.untilRevision;
   const later = decision.rejected
@@ -108,7 +110,9 @@ async function keepBetter(
   problems: SourceProblem[],
 ): Promise<CountedResult> {
   if (best === undefined) return later;
-  const [kept, { plan, result, keys }] = isBetter(later, best) ? [later, best] : [best, later];
+  const isForeign =
+    !best.result.isConfirmed && problems.some((each) => each.name === best.plan.base.name && each.isForeign);
+  const [kept, { plan, result, keys }] = isForeign || isBetter(later, best) ? [later, best] : [best, later];
   const outcome = `revision ${result.revision} with ${keys} keys`;
   problems.push({
     name: plan.base.name,
@@ -118,31 +122,6 @@ async function keepBetter(
   });
   await linuxFiles.remove(result.path);
   return kept;
-}
-
-async function compareWithBackup(
-  { findings, progress }: LocalSalvage,
-  best: CountedResult,
-  problems: readonly SourceProblem[],
-): Promise<Salvaged> {
-  const { plan, fills = [] } = best;
-  const used = [
-    ...[plan.base, ...plan.pieces].map(({ name }) => name),
-    ...fills.flatMap((fill) => [...fill.sources]),
-  ];
-  const sources = reportSources(findings, problems, used);
-  const { snapshot } = findings;
-  if (snapshot === undefined || snapshot.base === null) return { ...best, sources, backup: undefined };
-  const {
-    name: path,
-    base: { revision },
-  } = snapshot;
-  const keys = await progress.phase(`Counting the keys of ${path}`, () => countKeys(snapshot.file));
-  const isUnusable = problems.some((each) => each.name === path && (each.isForeign || each.failedReplay));
-  const advantage = isUnusable ? undefined : backupAdvantage(best, { path, revision, keys });
-  const isBehind = advantage !== undefined && revision > best.result.revision;
-  const graded = isBehind ? withWarning(best, `${path} has the later revision ${revision}`) : best;
-  return { ...graded, sources, backup: { path, revision, keys, advantage } };
 }
 
 /** A repair is slow and its result is never exact, so it runs only after every better plan has failed. */

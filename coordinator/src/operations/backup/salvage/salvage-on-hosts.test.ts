@@ -21,6 +21,7 @@ async function salvageTo(...lastIndexes: number[]) {
     lastIndex,
     base: { kind: 'snapshot', owner: `etcd${at}` },
     pieces: [{ owner: 'etcd2' }],
+    witnesses: [],
   }));
   return salvageOnHosts(fake.context, await survey(), plans as unknown as salvage.SalvagePlan[]);
 }

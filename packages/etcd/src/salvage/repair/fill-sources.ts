@@ -4,7 +4,7 @@ import type { ReadAt } from '../../disk/bolt.js';
 import { ifDamaged } from '../if-damaged.js';
 import { detachedItems } from './detached-leaves.js';
 import { keyAfter, leafRecords, type RecordRange, type TreeItem, type TreeRecord } from './leaf-records.js';
-import type { LogEvidence } from './log-evidence.js';
+import { LogEvidence } from './log-evidence.js';
 import { type ScannedFile, scanFile, treeItems } from './tree-records.js';
 
 /** Another database or a snapshot, which may itself be damaged. */
@@ -65,6 +65,15 @@ export async function findFillSources(
     if (!copy.isBackup) leaves.push(detachedSource(copy.name, other, log));
   }
   return { sources: [...members, ...leaves, ...backups], contradicting };
+}
+
+export async function haveDifferentHistories(left: ReadAt, right: ReadAt): Promise<boolean> {
+  const log = new LogEvidence();
+  const file = await scanFile(left, log);
+  const other = await scanFile(right, log);
+  return (
+    file !== undefined && other !== undefined && (await lastCommonRevision(file, other, log)) === 'differs'
+  );
 }
 
 function detachedSource(name: string, file: ScannedFile, log: LogEvidence): FillSource {

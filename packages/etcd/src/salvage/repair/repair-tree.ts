@@ -105,9 +105,20 @@ async function findPosition(file: DamagedFile, log: LogEvidence): Promise<Positi
 
   if (newest === 1) return undefined;
   const index = log.last === 0 ? (list?.index ?? 0) : Math.max(0, log.start - 1);
-  const end = { first: newest + 1, last: Math.max(newest + 1, compacted, pages.highestRevision) };
+  const filled = holes.find(({ last }) => last === newest);
+  const end = {
+    first: filled?.first ?? newest + 1,
+    last: Math.max(newest + 1, compacted, pages.highestRevision),
+  };
   const warnings = [`its records end at revision ${newest}, and no log continues from there`];
-  return { index, revision: newest, isReplayed: false, log, holes: [...holes, end], warnings };
+  return {
+    index,
+    revision: newest,
+    isReplayed: false,
+    log,
+    holes: [...holes.filter(({ first }) => first < end.first), end],
+    warnings,
+  };
 }
 
 async function rebuild(

@@ -12,6 +12,13 @@ export interface Candidate {
   readonly fills?: readonly salvage.Fill[];
 }
 
+export function usedSources({ plan, fills = [] }: Candidate): string[] {
+  return [
+    ...[plan.base, ...plan.pieces].map(({ name }) => name),
+    ...fills.flatMap(({ sources }) => [...sources]),
+  ];
+}
+
 /** Whether a repaired tree might do better. Only a replay shows whether a shorter log reaches a requested revision. */
 export function fallsShort(
   { base, lost }: salvage.SalvagePlan,

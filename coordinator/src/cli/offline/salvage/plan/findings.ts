@@ -100,6 +100,22 @@ function refuseMixedClusters({ wals, databases }: Findings): void {
   }
 }
 
+/** Members of one cluster can differ too, if etcd ran on a damaged file, but only their WALs can show that. */
+export function refuseForeignRecords(
+  database: FoundDatabase,
+  contradicting: readonly string[],
+  { databases, wals }: Findings,
+): void {
+  const hasWal = ({ owner }: FoundDatabase): boolean => wals.some((wal) => wal.owner === owner);
+  const stranger = databases.find(
+    (other) => contradicting.includes(other.name) && !(hasWal(database) && hasWal(other)),
+  );
+  if (stranger !== undefined)
+    throw mixedClusters([
+      `${database.name} and ${stranger.name} have different records at the same revisions`,
+    ]);
+}
+
 function mixedClusters(where: readonly string[]): Failure {
   return new Failure({
     exit: 'refused',

@@ -10,7 +10,7 @@ function counted(
   warnings: string[] = [],
 ): CountedResult {
   const lost = kind === 'repaired' ? [{ unit: 'revisions', first: 5, last: 9 }] : [];
-  const plan = { base: { kind, name: kind, warnings }, lost, witnesses: [{ revision: 100 }] };
+  const plan = { base: { kind, name: kind, warnings }, lost, lastIndex: 200, witnesses: [{ revision: 100 }] };
   return { plan, keys, result: { revision, isConfirmed: true, isDisputed: false, ...result } } as never;
 }
 
@@ -23,6 +23,13 @@ test.each([
   ['a database with more writes replaces a snapshot', disputed, counted('database', 102, 50), true],
   ['a database with as many writes does not', disputed, counted('database', 101, 16), false],
   ['a sound database replaces an unconfirmed base', unconfirmed, counted('database', 100, 50), true],
+  [
+    'a repair replaces a base with a raised revision',
+    counted('snapshot', 1e9, 50, { isConfirmed: false }),
+    counted('repaired', 100, 49),
+    true,
+  ],
+  ['a deletion is no loss', counted('empty', 99, 50), counted('database', 100, 5, {}, ['doubt']), true],
   ['a repair with revived keys does not', unconfirmed, counted('repaired', 100, 55), false],
 ])('%s', (_, best, later, replaces) => {
   expect(deservesComparison(best)).toBe(true);

@@ -30,6 +30,10 @@ export function deservesComparison({ plan, result }: CountedResult): boolean {
 export function isBetter(later: CountedResult, best: CountedResult): boolean {
   const gain = later.result.revision - best.result.revision;
   if (!isIncomplete(later)) return gain > 0 || isIncomplete(best);
+  // The member's own records show which revision the log leads to.
+  const isAsFar = later.plan.lastIndex >= best.plan.lastIndex && !deservesComparison(later);
+  if (!best.result.isConfirmed && isAsFar) return gain !== 0;
+  if (!later.plan.lost.some(({ unit }) => unit === 'revisions')) return gain > 0;
   // A lost key counts as much as a lost revision.
   return gain > 0 && gain + later.keys - best.keys > 0;
 }
@@ -49,6 +53,15 @@ export function backupAdvantage(
   if (!salvage.gradeSalvage(plan, result).lost.some(({ unit }) => unit === 'revisions')) return undefined;
   if (backup.revision === result.revision) return 'isNewer';
   return keys < keptShareMin * backup.keys ? 'hasMoreKeys' : undefined;
+}
+
+/** In one history, a later revision has a later raft index. */
+export function contradictsResult(
+  { index, revision }: salvage.BaseState,
+  { plan, result }: CountedResult,
+): boolean {
+  const known = [result, ...plan.witnesses].map((each) => each.revision);
+  return index <= plan.lastIndex && revision > Math.max(...known);
 }
 
 function isIncomplete({ plan, result }: CountedResult): boolean {
