@@ -1,5 +1,6 @@
 /** Recovers etcd's state from damaged data directories. docs/dev/salvage.md describes the method. */
 
+export { countKeys } from './count-keys.js';
 export { gradeSalvage, type SalvageGrade, type SalvageOutcome } from './grade.js';
 export { matchBase } from './match-base.js';
 export { newestReadableRecord } from './newest-readable.js';

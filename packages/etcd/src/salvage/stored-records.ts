@@ -73,7 +73,7 @@ export async function contradictingWitness(
   return contradicting.find((each) => each.revision > confirmed);
 }
 
-async function keyBucket(file: BoltFile): Promise<BoltBucket> {
+export async function keyBucket(file: BoltFile): Promise<BoltBucket> {
   const bucket = await file.bucket('key');
   if (bucket === undefined) throw new BoltError('the key bucket is missing');
   return bucket;

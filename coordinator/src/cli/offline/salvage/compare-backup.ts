@@ -10,7 +10,6 @@ import {
   withWarning,
 } from './plan/results.js';
 import type { SourceProblem } from './plan/source-report.js';
-import { countKeys } from './result-keys.js';
 import type { LocalSalvage } from './run-plan.js';
 
 /** A newer backup makes the result incomplete. One from another history is only added to `problems`. */
@@ -22,7 +21,12 @@ export async function compareWithBackup(
   if (snapshot === undefined || snapshot.base === null) return { ...best, backup: undefined };
   const { name, file, base } = snapshot;
   return progress.phase(`Comparing the result with ${name}`, async () => {
-    const backup = { path: name, revision: base.revision, keys: await countKeys(file), advantage: undefined };
+    const backup = {
+      path: name,
+      revision: base.revision,
+      keys: await withFileReader(file, salvage.countKeys),
+      advantage: undefined,
+    };
     const advantage = backupAdvantage(best, backup);
     const isUnusable = problems.some((each) => each.name === name && (each.isForeign || each.failedReplay));
     if (advantage === undefined || isUnusable) return { ...best, backup };

@@ -1,8 +1,8 @@
 /** Compares the keys of the sound databases, because no check of a single file finds a changed value or a stale leaf. */
 
 import { createHash } from 'node:crypto';
-import { prefixRange, readCompaction, snapshotKeys } from '@etcd-agent/etcd';
-import { withFileReader } from '@etcd-agent/platform';
+import { BoltError, prefixRange, readCompaction, snapshotKeys } from '@etcd-agent/etcd';
+import { ignoreErrors, withFileReader } from '@etcd-agent/platform';
 import type { PhaseReporter } from '../../../base/progress.js';
 import type { FoundDatabase } from './plan/findings.js';
 
@@ -21,7 +21,8 @@ export async function withOutvoted(
     const { scheduled, finished } = await withFileReader(database.file, readCompaction);
     if (Math.max(scheduled, finished) > revision) return databases;
     report.note(`comparing ${database.name}`);
-    hashes.set(database, await hashKeys(database.file, revision));
+    const hash = await hashKeys(database.file, revision).catch(ignoreErrors(BoltError));
+    hashes.set(database, hash ?? `unreadable ${database.name}`);
   }
   const votes = [...hashes.values()];
   const majority = votes.find((hash) => votes.filter((each) => each === hash).length > votes.length / 2);

@@ -1,4 +1,4 @@
-/** Counts the keys of a snapshot, and lists those that a repair could not verify. */
+/** Lists the keys of a result that a repair could not verify. */
 
 import { open } from 'node:fs/promises';
 import { formatKey, prefixRange, type salvage, snapshotKeys } from '@etcd-agent/etcd';
@@ -14,14 +14,6 @@ export interface UnverifiedKeys {
 const allKeys = prefixRange(new Uint8Array());
 const shownKeysMax = 20;
 const linesPerWrite = 1_000;
-
-export function countKeys(file: string): Promise<number> {
-  return withFileReader(file, async (readAt) => {
-    let count = 0;
-    for await (const _ of snapshotKeys(readAt, allKeys)) count += 1;
-    return count;
-  });
-}
 
 /** Writes all of them to `listFile`, one per line. A key that was written again after its fill is not among them. */
 export async function listUnverifiedKeys(
@@ -40,9 +32,12 @@ async function listKeysIn(
   file: string,
   listFile: string,
 ): Promise<UnverifiedKeys> {
-  const select = (_key: string, _lease: string, stored: bigint): boolean => {
-    const revision = Number(stored);
-    return ranges.some(({ first, last }) => first <= revision && revision <= last);
+  let at = 0;
+  // Each scan passes the records in ascending order.
+  const select = (_key: string, _lease: string, revision: bigint): boolean => {
+    if (revision <= (ranges[at - 1]?.last ?? 0)) at = 0;
+    while (at < ranges.length && ranges[at]!.last < revision) at += 1;
+    return at < ranges.length && ranges[at]!.first <= revision;
   };
   const list = await open(listFile, 'wx', 0o600);
   return withFileReader(file, async (readAt) => {

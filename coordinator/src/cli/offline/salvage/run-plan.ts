@@ -4,8 +4,8 @@ import { randomUUID } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { loadOfflineCore, type RestoreTool, type SalvageResult } from '@etcd-agent/agent';
-import { type LogSegment, type salvage, salvageMemberName } from '@etcd-agent/etcd';
-import { FileError, isInputCopied, linuxFiles } from '@etcd-agent/platform';
+import { type LogSegment, salvage, salvageMemberName } from '@etcd-agent/etcd';
+import { FileError, isInputCopied, linuxFiles, withFileReader } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -16,7 +16,6 @@ import type { Scratch } from '../scratch-directory.js';
 import { lackOfSpace, requireSpace } from './output-file.js';
 import type { Findings } from './plan/findings.js';
 import { describeBase } from './plan/source-report.js';
-import { countKeys } from './result-keys.js';
 
 export interface LocalSalvage extends Pick<CommandContext, 'progress' | 'terminal'> {
   readonly findings: Findings;
@@ -77,7 +76,9 @@ export async function runPlan(
         },
       }),
     );
-    const keys = await progress.phase('Counting the keys', () => countKeys(result.path));
+    const keys = await progress.phase('Counting the keys', () =>
+      withFileReader(result.path, salvage.countKeys),
+    );
     const path = join(scratch.directory, `${randomUUID()}.db`);
     await linuxFiles.move(result.path, path);
     return { kind: 'salvaged', result: { ...result, path }, keys };

@@ -5,6 +5,7 @@ import { readStoredAuth } from '../../disk/stored-auth.js';
 import { PageWriter, requiredBuckets } from '../../edit/page-writer.js';
 import { checkDatabase } from '../../integrity/check-database.js';
 import { encodeMessage, ProtobufMessage } from '../../protobuf.js';
+import { countKeys } from '../count-keys.js';
 import { surveyDatabase } from '../survey-database.js';
 import { repairTree } from './repair-tree.js';
 
@@ -418,3 +419,9 @@ test.each([{}, { 41: { key: 'k2' } }])(
     expect(newest?.revision).toBe(41);
   },
 );
+
+test('a key is counted once, unless its last record is a deletion', async () => {
+  const puts = Array.from({ length: 4_000 }, (_, at) => ({ key: `k${at % 2_000}`, value: 'v' }));
+  const writes = [...puts, { key: 'k1' }, { key: 'k2' }, { key: 'k2', value: 'again' }];
+  expect(await countKeys(readerOf(database(writes)))).toBe(1_999);
+});
