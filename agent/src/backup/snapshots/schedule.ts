@@ -208,6 +208,8 @@ export class SnapshotSchedule {
     await this.rounds.run(async () => {
       if (this.healer.routine.isPostponed) {
         this.activity = 'snapshots are postponed during a restore or recovery';
+        // `status` counts only the setbacks that are reported after the restore.
+        this.reportedWait = '';
         return;
       }
       if (this.interrupted !== undefined) await this.repeatTest(this.interrupted, spec, policy);
