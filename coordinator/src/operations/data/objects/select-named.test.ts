@@ -33,6 +33,11 @@ it('combines names only if their range has no earlier deletion of one of them', 
   expect(() => both(7)).toThrow('a command each');
 });
 
+it('does not combine a namespace with a separate deletion', () => {
+  const found = { 'a/a': [match('a/a', 5)], 'namespace/shop': [match('namespace/shop', 9)] };
+  expect(() => choose(found)).toThrow('a command each');
+});
+
 function member(uid: string, metadata: object, root?: string): DeletedMember {
   const path = kubernetes.parseObjectPath(`/registry/secrets/x/${uid}`, options.root)!;
   const value = Buffer.from(JSON.stringify({ kind: 'Secret', metadata: { uid, ...metadata } }));

@@ -37,8 +37,10 @@ export function chooseLatestDeletion(
   const last = Math.max(...found.map((each) => each.last));
   const commandFor = (name: string, range: Range): string =>
     undoObjectsCommand({ ...options, deleted: revisionRangeOf(range), only: [name] });
+  // A wider range could include an earlier deletion of an object in a namespace or CRD, which would hide the later one.
   const needsOwnRange = found.some(
-    ({ isGroupable, previous }) => !isGroupable || (previous?.last ?? 0) >= first,
+    ({ name, isGroupable, previous }) =>
+      !isGroupable || /^(namespace|crd)\//.test(name) || (previous?.last ?? 0) >= first,
   );
   if (needsOwnRange && found.some((each) => each.first !== first))
     throw new Failure({
