@@ -63,6 +63,9 @@ export async function dataLogHandler(
     table: changes.length === 0 ? 'no changes found' : changeTable(shown, request.values),
     notes: [
       ...warnings.map((warning) => `warning: ${warning}`),
+      ...(shown.some(({ abandoned }) => abandoned)
+        ? ['abandoned rows precede a restore or recovery; their changes remain if the restored data has them']
+        : []),
       ...missingTimeNotes(log, request),
       ...earlierDeletionNotes(log),
       ...olderNotes(log, cluster.topology.snapshots?.continuous === true),
@@ -200,13 +203,17 @@ function undoNotes(changes: readonly ListedKeyChange[]): string[] {
 }
 
 /** An undo keeps existing objects, so the older one would win if both were pasted. */
-function repetitionText(
-  { key, revision, objects }: ListedKeyChange,
+export function repetitionText(
+  { revision, objects }: ListedKeyChange,
   changes: readonly ListedKeyChange[],
 ): string {
-  const later =
-    objects && changes.findLast((each) => each.objects && each.key === key && each.revision > revision);
-  return later ? ` (an older state; it was deleted again at ${later.revision})` : '';
+  const names = new Set(objects?.names);
+  for (const later of changes.filter((each) => each.revision > revision).reverse()) {
+    const repeated = later.objects?.names.find((name) => names.has(name));
+    if (repeated !== undefined)
+      return ` (an older state; ${names.size === 1 ? 'it' : repeated} was deleted again at ${later.revision})`;
+  }
+  return '';
 }
 
 function subjectText({ keys, cascade, objects }: ListedKeyChange): string {

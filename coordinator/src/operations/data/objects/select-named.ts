@@ -125,7 +125,7 @@ function notFoundFailure(
         ? `the available history begins after revision ${historyAfter}`
         : 'the whole history was searched',
     ],
-    cause: `the kind, namespace or name is wrong, it was not deleted, ${isCut ? 'the deletion is older, ' : ''}or it is encrypted and still terminating`,
+    cause: `the kind, namespace or name is wrong, it was not deleted, ${isCut ? 'the deletion is older or precedes a restore, ' : ''}or it is encrypted and still terminating`,
     next: [
       ...similar.map((name) => correctedCommand(options, typed, name)),
       listDeletionsAdvice(options.root),

@@ -332,3 +332,30 @@ test('a name finds its latest deletion, also once the object is compressed', asy
     { matches: [], similar: ['deployment/x/web'] },
   ]);
 });
+
+test('an object that is deleted, created again and deleted with its Namespace has two rows', async () => {
+  const namespace = (isMarked: boolean): Step => ['namespaces/x', storedObject('Namespace/x', { isMarked })];
+  const steps = [namespace(false), secret, deleted(secret), secret, namespace(true), deleted(secret)];
+  expect(await restoredBy(...steps)).toEqual(['2', '1,4']);
+  expect((await filterOf(steps)).findNamed(['secret/x/leaked'])).toMatchObject([
+    { matches: [{ first: 5, last: 5, previous: { first: 3, last: 3 } }] },
+  ]);
+});
+
+test('an object that its controller creates again during a deletion returns in its first state', async () => {
+  const owned: Step = ['configmaps/x/c', storedObject('ConfigMap/c', { owners: ['Deployment/web'] })];
+  const original = thing(owned[0]);
+  expect(
+    await restoredBy(web[0]!, original, deleted(original), owned, deleted(web[0]!), deleted(owned)),
+  ).toEqual(['1,2']);
+});
+
+test('a short kind finds its object, and a misspelled one suggests roots before dependents', async () => {
+  const service: Step = ['services/specs/x/s', storedObject('Service/s')];
+  const endpoints: Step = ['services/endpoints/x/s', storedObject('Endpoints/s')];
+  const filter = await filterOf([service, endpoints, deleted(service), deleted(endpoints)]);
+  expect(filter.findNamed(['svc/x/s', 'srv/x/s'])).toMatchObject([
+    { matches: [{ name: 'service/x/s' }] },
+    { similar: ['service/x/s', 'endpoints/x/s'] },
+  ]);
+});

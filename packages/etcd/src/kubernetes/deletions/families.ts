@@ -18,6 +18,8 @@ export interface Family {
   readonly members: ObjectRemoval[];
   /** Autoscalers delete Nodes, so a Node is never part of another deletion. */
   cause: 'user' | 'turnover' | 'routine' | 'node';
+  /** The revision of the latest other root that took one of its ownerless members, which was then created again, or 0. */
+  previousDeletion: number;
 }
 
 /** Returns the family of each object that an API server removed, oldest removal first. */
@@ -37,7 +39,12 @@ export function findFamilies(
       root: removal,
       members: [],
       cause: causeOf(removal, removals, isApart),
+      previousDeletion: 0,
     };
+    const earlier = latest.get(removal.path.key);
+    const previous = earlier && families.get(earlier);
+    if (previous && previous !== family && isGroupable(previous) && removal.owners.length === 0)
+      family.previousDeletion = Math.max(family.previousDeletion, previous.root.revision);
     family.members.push(removal);
     families.set(removal, family);
     latest.set(removal.path.key, removal);

@@ -31,6 +31,7 @@ export function findNamed(deletions: ReadonlyMap<Family, Deletion>, names: reado
   const bySpelling = indexBy(removed, ({ member }) =>
     spellingsOf(member.path, member.kind).filter((each) => requested.has(each)),
   );
+  const rootsFirst = [...removed.filter(({ member, family }) => member === family.root), ...removed];
   return names.map((typed) => {
     const keys = new Set(bySpelling.get(typed)?.map(({ member }) => member.path.key));
     const byName = indexBy(
@@ -50,7 +51,7 @@ export function findNamed(deletions: ReadonlyMap<Family, Deletion>, names: reado
         previous: previous ? { first: previous.first, last: previous.last } : null,
       };
     });
-    return { matches, similar: matches.length > 0 ? [] : similarNames(typed, removed.map(nameOf)) };
+    return { matches, similar: matches.length > 0 ? [] : similarNames(typed, rootsFirst.map(nameOf)) };
   });
 }
 

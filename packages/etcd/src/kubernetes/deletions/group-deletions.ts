@@ -57,7 +57,7 @@ function groupInOrder(
     const { revision, helmRelease, uid } = removal;
     if (removal === family.root) {
       const found = isGroupable(family)
-        ? findGroup(removal, open, byRelease.get(helmRelease), isApart)
+        ? findGroup(family, open, byRelease.get(helmRelease), isApart)
         : undefined;
       const joined = found ?? {
         families: [],
@@ -89,14 +89,14 @@ function addFamily(group: Group, family: Family): void {
 
 /** @param ofRelease the latest group with a root of the same Helm release */
 function findGroup(
-  root: ObjectRemoval,
+  { root, previousDeletion }: Family,
   open: readonly Group[],
   ofRelease: Group | undefined,
   isApart: RevisionGapPredicate,
 ): Group | undefined {
-  // A command deletes only objects that existed when it began.
+  // A command deletes only objects that existed when it began, and each of them once.
   const mayJoin = ({ first }: Group): boolean =>
-    root.createRevision < first && !isApart(first, root.revision, commandMsMax);
+    Math.max(root.createRevision, previousDeletion) < first && !isApart(first, root.revision, commandMsMax);
   // Helm marks its record, deletes the objects, and then the records. An encrypted record shows only the last step.
   const isOpaqueRecord = helmReleaseAt(root.path) !== undefined && root.values[0]?.isOpaque;
   if (ofRelease && (root.revision <= ofRelease.uninstalled || (isOpaqueRecord && mayJoin(ofRelease))))
