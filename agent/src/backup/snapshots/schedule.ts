@@ -6,7 +6,6 @@
  */
 
 import { agentKeyPrefix, EtcdError } from '@etcd-agent/etcd';
-import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import type { MemberSpec, SnapshotPolicy, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
 import { describeDefect, Fault } from '@etcd-agent/protocol';
 import type { HealAssessment } from '../../heal/assessment.js';
@@ -22,25 +21,19 @@ import { listedSnapshots } from './listed-snapshots.js';
 import {
   planRequestedSnapshot,
   planSnapshot,
-  type SnapshotCandidate,
   type SnapshotDecision,
   type SnapshotPlanInput,
   spaceShortage,
   supersededSnapshots,
 } from './plan/plan-snapshot.js';
-import {
-  expiredDefectiveSnapshots,
-  expiredSnapshots,
-  inCreationOrder,
-  lastTakenBy,
-  snapshotsAheadOf,
-} from './retention/snapshot-order.js';
+import { snapshotCandidates } from './plan/snapshot-candidates.js';
+import { inCreationOrder, snapshotsAheadOf } from './retention/snapshot-order.js';
+import { SnapshotPruner } from './retention/snapshot-pruner.js';
 import type { SnapshotHistory } from './snapshot-history.js';
 import type { Snapshots } from './snapshots.js';
 import { type SnapshotTestOptions, TestInterruptedError } from './take-scheduled-snapshot.js';
 
 const rule = 'snapshot';
-const namedPathsMax = 5;
 const observeMsMax = 10_000;
 const observeMsMin = 1_000;
 const observationsPerPeriod = 20;
@@ -96,6 +89,7 @@ export class SnapshotSchedule {
   private readonly rounds = new Mutex();
   private readonly startedMs: number;
   private readonly dates: BackupDateCheck;
+  private readonly pruner: SnapshotPruner;
   private failures = 0;
   private failedMs = 0;
   /** The number of consecutive snapshots that were taken early because of a gap in the log. */
@@ -105,7 +99,6 @@ export class SnapshotSchedule {
   private interrupted: InterruptedTest | undefined;
   private activity = 'this agent has just started';
   private reportedWait = '';
-  private reportedUncertain: string | undefined;
   private last: SnapshotScheduleView['last'] = null;
   private newestVerified: StoredSnapshot | undefined;
 
@@ -120,6 +113,7 @@ export class SnapshotSchedule {
     private readonly damage: DamageReport,
   ) {
     this.dates = new BackupDateCheck(host.clock);
+    this.pruner = new SnapshotPruner(host.clock, snapshots, healer.events);
     this.startedMs = host.clock.monotonicMs();
   }
 
@@ -170,7 +164,7 @@ export class SnapshotSchedule {
   async view(scope: 'full' | 'inMemory' = 'full'): Promise<SnapshotScheduleView | null> {
     const policy = (await this.host.store.spec())?.snapshots;
     if (policy === undefined) return null;
-    const uncertain = scope === 'full' ? await this.describeUncertain() : undefined;
+    const uncertain = scope === 'full' ? await this.pruner.describeUncertain() : undefined;
     const now = uncertain === undefined ? this.activity : `${this.activity}; ${uncertain}`;
     return { policy, now: now.slice(0, 1_000), last: this.last };
   }
@@ -290,42 +284,16 @@ export class SnapshotSchedule {
 
   private async decide(
     policy: SnapshotPolicy,
-    { spec, observation, observed }: HealAssessment,
+    assessment: HealAssessment,
     plan = planSnapshot,
   ): Promise<SnapshotDecision> {
-    const { own, cluster, journal, localNode } = observed;
+    const { spec, observed } = assessment;
+    const { own } = observed;
     if (isAnyDefragmenting(observed))
       return { kind: 'wait', why: 'a member is being defragmented', notable: false };
-    const leader = own.kind === 'answers' ? own.leader : 'none';
-    const memberOf = (node: string) =>
-      cluster.kind === 'known' ? cluster.members.find((each) => each.node === node)?.id : undefined;
-    const peers = observation.peers.flatMap((peer): SnapshotCandidate[] =>
-      peer.kind === 'silent'
-        ? []
-        : [
-            {
-              node: peer.node,
-              ageMs:
-                peer.view.bootstrapId === spec.cluster.bootstrapId ? (peer.view.snapshotAgeMs ?? null) : null,
-              leads: memberOf(peer.node) === leader,
-              eligible: peer.view.etcd === 'healthy' && peer.view.intent === 'none' && !peer.view.paused,
-            },
-          ],
-    );
     return plan({
       policy,
-      localNode: {
-        node: localNode.node,
-        ageMs: this.ageMs(),
-        leads: leader === localNode.memberId,
-        eligible:
-          own.kind === 'answers' &&
-          own.healthy &&
-          !own.isLearner &&
-          journal === undefined &&
-          spec.hold === undefined,
-      },
-      peers,
+      ...snapshotCandidates(assessment, this.ageMs()),
       freeBytes: await this.snapshots.freeBytes(),
       reclaimableBytes: this.budget.reclaimableBytes,
       isMisdated: this.isMisdated(),
@@ -392,7 +360,7 @@ export class SnapshotSchedule {
     if (defect !== undefined) {
       // The member's own file cannot be checked while etcd runs, but a comparison can get it replaced.
       if (defect.kind === 'damaged') void this.healer.compareKeys();
-      await this.prune(policy, 'defective');
+      await this.pruner.prune(await this.ownSnapshots(), policy, 'defective');
       throw new Error(`${taken.name} ${describeDefect(defect)}`);
     }
     this.damage.onSnapshot(startedMs);
@@ -411,8 +379,8 @@ export class SnapshotSchedule {
     await this.healer.events.record('done', rule, text, { sha256: taken.sha256, revision });
     this.failures = 0;
     this.last = { at: this.host.clock.now().toISOString(), ok: true, text };
-    if (mayPrune) await this.prune(policy, 'all');
-    await this.reportUncertain();
+    if (mayPrune) await this.pruner.prune(await this.ownSnapshots(), policy, 'all');
+    await this.pruner.reportUncertain();
   }
 
   private async recordingFailure(act: () => Promise<void>): Promise<void> {
@@ -431,37 +399,6 @@ export class SnapshotSchedule {
 
   private isMisdated(): boolean {
     return this.newestVerified !== undefined && this.dates.isMisleading(this.newestVerified.at);
-  }
-
-  private async prune(policy: SnapshotPolicy, scope: 'all' | 'defective'): Promise<void> {
-    const nowMs = this.host.clock.now().getTime();
-    const own = await this.ownSnapshots();
-    const defective = await (await this.snapshots.store()).listDefective();
-    const marks = new Map(defective.map(({ name, mark }) => [name, mark]));
-    const unmarked = own.filter(({ name }) => !marks.has(name));
-    const kept = lastTakenBy(own, await this.snapshots.marks.cleanTimes());
-    const expired = [
-      ...expiredDefectiveSnapshots(own, marks, policy, nowMs),
-      ...(scope === 'all' ? expiredSnapshots(unmarked, policy, nowMs) : []),
-    ].filter((snapshot) => !kept.includes(snapshot));
-    if (expired.length === 0) return;
-    await this.snapshots.remove(expired);
-    const names = expired.map(({ name }) => name).join(', ');
-    await this.healer.events.record('done', rule, `pruned old snapshots: ${names}`.slice(0, 1_000));
-  }
-
-  private async describeUncertain(): Promise<string | undefined> {
-    const paths = await (await this.snapshots.store()).listUncertain().catch(ignoreErrors(FileError));
-    if (paths === undefined || paths.length === 0) return undefined;
-    const more = paths.length > namedPathsMax ? ` and ${paths.length - namedPathsMax} more` : '';
-    return `kept because the owner is uncertain: ${paths.slice(0, namedPathsMax).join(', ')}${more}`;
-  }
-
-  private async reportUncertain(): Promise<void> {
-    const text = await this.describeUncertain();
-    if (text !== undefined && text !== this.reportedUncertain)
-      await this.healer.events.record('waiting', rule, text.slice(0, 1_000));
-    this.reportedUncertain = text;
   }
 
   private syncHistory(spec: MemberSpec): Promise<void> {
