@@ -31,6 +31,7 @@ import { testSampler } from '../support/test-sampler.js';
 import { waitFor } from '../support/wait.js';
 import { createWorkspace } from '../support/workspace.js';
 import { needs } from '../tools/needs.js';
+import { readerOf } from '../worlds/damage/gateway-etcd.js';
 import { damageDatabase, pagesInUse } from '../worlds/damage/page-faults.js';
 import { keysAndLeases, withMember } from '../worlds/damage/stopped-member.js';
 import { fillDatabase, recordVersions } from '../worlds/damage/workload.js';
@@ -48,6 +49,8 @@ interface Source {
   /** The state some writes after the snapshot, and the last one. */
   readonly middle: Awaited<ReturnType<typeof keysAndLeases>>;
   readonly end: Source['middle'];
+  /** The database after a transaction that wrote keys. The directory's last transaction only grants leases. */
+  readonly afterWrite: Buffer;
 }
 
 /** Its log starts with an empty database, and ends with users, roles and authentication. */
@@ -66,6 +69,9 @@ function createSource(from: string | undefined): Promise<Source> {
     await etcd.call('lease/grant', { TTL: 86_400 });
     await etcd.call('kv/put', { key: btoa('late'), value: btoa('a late value') });
     await recordVersions(etcd, chance, 3);
+    const put = () => etcd.call('kv/put', { key: btoa('last'), value: btoa(chance.hex(8)) });
+    const afterWrite = (await recordVersions(etcd, chance, 2, undefined, put)).at(-1)!;
+    await recordVersions(etcd, chance, 3, undefined, () => etcd.call('lease/grant', { TTL: 86_400 }));
     const end = await keysAndLeases(etcd);
     const access = [
       'user add root:secret',
@@ -78,7 +84,7 @@ function createSource(from: string | undefined): Promise<Source> {
       'auth enable',
     ];
     if (from === undefined) for (const command of access) await etcdctl(...command.split(' '));
-    return { dataDir: etcd.dataDir, snapshot, middle, end };
+    return { dataDir: etcd.dataDir, snapshot, middle, end, afterWrite };
   });
 }
 
@@ -182,7 +188,21 @@ describe('a salvage', () => {
         base: { kind: 'previousTransaction' },
         lost: [{ unit: 'entries' }],
       });
-      expect((await stateOf(withoutLog)).leases).toEqual(restored.end.leases);
+      expect((await stateOf(withoutLog)).keys).toEqual(restored.end.keys);
+    },
+  );
+
+  sampledTest(
+    'prefers a repair to the previous transaction if detached leaves have later writes',
+    async () => {
+      const dataDir = copyOf(restored, 'wal');
+      const database = Buffer.from(restored.afterWrite);
+      const { revision } = await readBackend(readerOf(database));
+      pagesInUse(database)[0]!.bytes.fill(0);
+      writeFileSync(join(dataDir, 'member/snap/db'), database);
+      const result = await salvage([dataDir], 3);
+      expect(result).toMatchObject({ base: { kind: 'repaired' } });
+      expect((await stateOf(result)).revision).toBe(Number(revision));
     },
   );
 
