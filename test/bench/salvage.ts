@@ -118,6 +118,11 @@ function printTable(title: string, trials: readonly SalvageTrial[]): void {
     'surviving keys returned',
     sums(({ survivingReturned }) => survivingReturned).map((sum) => withShare(sum, surviving)),
   );
+  const stored = sums((result) => result.stored)[0]!;
+  printRow(
+    '  of those in a database',
+    sums(({ storedReturned }) => storedReturned).map((sum) => withShare(sum, stored)),
+  );
   printRow('', []);
 }
 

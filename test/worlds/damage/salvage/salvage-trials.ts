@@ -15,7 +15,7 @@ import { AgedMember, type Crash } from './aged-member.js';
 import { clients } from './clients.js';
 import { damagesWal, directoryFaults, type FaultName } from './directory-faults.js';
 import { restoreSnapshot, type ServedState, servedState } from './served-state.js';
-import { survivingKeys } from './surviving-keys.js';
+import { type SurvivingKeys, survivingKeys } from './surviving-keys.js';
 import { type Evaluation, evaluate, type Grade } from './verdict.js';
 
 interface Damage {
@@ -27,7 +27,7 @@ interface Damage {
 interface DamagedCopies {
   readonly dataDirs: readonly string[];
   readonly served: ServedState;
-  readonly surviving: ReadonlySet<string>;
+  readonly surviving: SurvivingKeys;
 }
 
 export interface TrialSeries {

@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { ServedState, WatchedHistory } from './served-state.js';
+import type { SurvivingKeys } from './surviving-keys.js';
 
 export const verdicts = {
   exact: 'right, graded exact',
@@ -24,6 +25,9 @@ export interface Evaluation {
   /** The keys whose records are still in the data directories, and how many of those were returned. */
   readonly surviving: number;
   readonly survivingReturned: number;
+  /** The same, without the keys that only a WAL has. */
+  readonly stored: number;
+  readonly storedReturned: number;
   /** Returned with another revision, version or lease. */
   readonly renumbered: number;
   readonly missing: number;
@@ -38,7 +42,7 @@ export interface Evaluation {
 
 interface Source {
   readonly served: ServedState;
-  readonly surviving: ReadonlySet<string>;
+  readonly surviving: SurvivingKeys;
   readonly history: WatchedHistory;
   /** Whether the remedy had an intact WAL, so that an earlier state is wrong. */
   readonly hasWholeLog: boolean;
@@ -51,6 +55,8 @@ export function evaluate(result: ServedState | undefined, grade: Grade, source: 
     returned: 0,
     surviving: source.surviving.size,
     survivingReturned: 0,
+    stored: [...source.surviving.values()].filter((file) => file === 'database').length,
+    storedReturned: 0,
     renumbered: 0,
     earlier: 0,
     wrong: 0,
@@ -63,6 +69,7 @@ export function evaluate(result: ServedState | undefined, grade: Grade, source: 
     if (final.has(key) && record.value === final.get(key)?.value) {
       counts.returned += 1;
       if (source.surviving.has(key)) counts.survivingReturned += 1;
+      if (source.surviving.get(key) === 'database') counts.storedReturned += 1;
       if (!isDeepStrictEqual(record, final.get(key))) counts.renumbered += 1;
     } else if (isDeepStrictEqual(record, atRevision.get(key))) counts.earlier += 1;
     else {
