@@ -34,6 +34,7 @@ interface MeasuredTree extends Omit<Tree, 'hasStart'> {
   readonly first: number;
   readonly last: number;
   readonly height: number;
+  readonly holes: number;
   /** The number of revisions that its leaves span, in total and up to the compaction. */
   readonly covered: number;
   readonly coveredCompacted: number;
@@ -54,19 +55,11 @@ export async function chooseTree(
   const trees: MeasuredTree[] = [];
   for (const [root, list] of await candidateRoots(pages, lists))
     trees.push({ root, list, ...(await measure(pages, root, compacted)) });
-  // After a lost write, a list can refer to any page.
-  const isSubtree = ({ first, last, height }: MeasuredTree): boolean =>
-    trees.some(
-      (other) =>
-        other.first < first &&
-        other.height > height &&
-        (height === 0 || other.last >= Math.min(last, compacted)),
-    );
   const starts = trees
     .filter((tree) =>
       tree.list === undefined
         ? tree.first === pages.lowestRevision && tree.last >= compacted
-        : !isSubtree(tree),
+        : !isSubtree(tree, trees, compacted),
     )
     .map(({ first }) => first);
   const ranked = trees
@@ -80,6 +73,18 @@ export async function chooseTree(
   const [best] = ranked.sort((a, b) => b.coveredCompacted - a.coveredCompacted || b.covered - a.covered);
   if (best === undefined || best.coveredCompacted >= compacted) return best;
   return ranked.find(({ list, hasStart }) => list !== undefined && list === lists[0] && hasStart) ?? best;
+}
+
+/** After a lost write, a list can refer to any page. A compaction also leaves a lower tree that begins later. */
+function isSubtree(tree: MeasuredTree, others: readonly MeasuredTree[], compacted: number): boolean {
+  const { list, first, last, height, holes } = tree;
+  const earlier = others.filter((other) => other.first < first);
+  if (earlier.length === 0) return false;
+  if (list !== undefined && first > list.compacted + 1) return true;
+  const higher = earlier.filter((other) => other.height > height);
+  if (higher.some((other) => height === 0 || other.last >= Math.min(last, compacted))) return true;
+  // Several holes suggest lost writes, so a branch that may be its sibling is enough.
+  return holes > 1 && earlier.some((other) => other.height === height && other.last <= first);
 }
 
 /**
@@ -160,12 +165,15 @@ async function measure(
   root: number,
   compacted: number,
 ): Promise<Omit<MeasuredTree, 'root' | 'list'>> {
-  const tree = { first: pages.first[root]!, last: 0, height: 0, covered: 0, coveredCompacted: 0 };
+  const tree = { first: pages.first[root]!, last: 0, height: 0, holes: 0, covered: 0, coveredCompacted: 0 };
   let counted = 0;
   for await (const { id, key, limit, depth } of leafSlots(pages, root)) {
     const from = Math.max(revisionOf(key), counted);
     tree.last = Math.max(tree.last, from);
-    if (id === undefined) continue;
+    if (id === undefined) {
+      tree.holes += 1;
+      continue;
+    }
     const to = Math.max(from, limit === undefined ? pages.last[id]! + 1 : revisionOf(limit));
     tree.last = Math.max(tree.last, to - 1);
     tree.height = Math.max(tree.height, depth);

@@ -237,6 +237,26 @@ test('a free branch whose child has been reused for the root is not preferred to
   expect(result).toMatchObject({ base: { revision: 41 }, lost: [] });
 });
 
+test.each([
+  { sign: 'its parent', kept: ['parent', 'sibling'], compacted: 400, holes: ['<350>', '<360>'] },
+  { sign: 'a sibling', kept: ['sibling'], compacted: 400, holes: ['<350>', '<360>'] },
+  { sign: "the list's compaction", kept: [], compacted: 30, holes: [] },
+])("a subtree in the root's page is recognized by $sign", async ({ kept, compacted, holes }) => {
+  const writes = history({}, 402);
+  const file = holes.reduce(zeroPageWith, database(writes, { compacted }));
+  const [sibling, subtree, root] = Array.from({ length: file.length / 4096 }, (_, id) =>
+    file.subarray(id * 4096, (id + 1) * 4096),
+  ).filter((page) => page[8] === 1) as [Buffer, Buffer, Buffer];
+  const parent = kept.includes('parent') ? Buffer.from(root) : Buffer.alloc(4096);
+  parent.writeUInt32LE(file.length / 4096);
+  subtree.copy(root, 8, 8);
+  subtree.fill(0);
+  if (!kept.includes('sibling')) sibling.fill(0);
+  const log = [...logOf(writes), request(7, encodeMessage(400n))];
+  const { revisions } = await repair(Buffer.concat([file, parent]), log, 390);
+  expect(revisions.size).toBe(402 - 2 * holes.length);
+});
+
 test.each([0, 100_000])('%i zero bytes are refused', async (bytes) => {
   await expect(repair(Buffer.alloc(bytes), [])).rejects.toThrow('no page with keys is readable');
 });
