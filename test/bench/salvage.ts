@@ -1,6 +1,6 @@
 /**
  * Compares `snapshot save --data-dir` with `etcdutl snapshot restore --skip-hash-check` on damaged data directories. Exits
- * with code 1 if a wrong result is graded exact, or if a snapshot and an intact WAL do not give an exact result.
+ * with code 1 if a wrong result is graded exact, or if a snapshot and an intact WAL do not return every key.
  */
 
 import { etcdBinaries, etcdVersions } from '../support/etcd-binaries.js';
@@ -70,8 +70,13 @@ async function compareRemedies(): Promise<void> {
   const overclaims = trials.some((trial) =>
     remedies.some((remedy) => trial[remedy].verdict === 'wrongButExact'),
   );
-  if (overclaims || withIntactWal.some(({ withSnapshot }) => withSnapshot.verdict !== 'exact'))
-    process.exitCode = 1;
+  if (overclaims || !withIntactWal.every(isRecoveredWithSnapshot)) process.exitCode = 1;
+}
+
+/** A started etcd can apply entries twice. Its higher revision cannot be told from writes that the log has lost. */
+function isRecoveredWithSnapshot({ isStarted, withSnapshot }: SalvageTrial): boolean {
+  const { verdict, keys, returned, wrong } = withSnapshot;
+  return verdict === 'exact' || (isStarted && verdict === 'incomplete' && returned === keys && wrong === 0);
 }
 
 /** Half of the directories have lost writes, and etcd is started on a third of all. */

@@ -11,6 +11,7 @@ import {
   type CountedResult,
   deservesComparison,
   isBetter,
+  replacing,
   withWarning,
 } from './plan/results.js';
 import {
@@ -121,10 +122,7 @@ async function keepBetter(
       : unconfirmed,
   });
   await linuxFiles.remove(result.path);
-  // etcd also reaches a later revision if it applies entries twice after a lost write.
-  const overrulesSnapshot =
-    kept === later && plan.base.kind === 'snapshot' && plan.base.warnings.length === 0;
-  return overrulesSnapshot ? withWarning(kept, `${plan.base.name} and the log lead to other data`) : kept;
+  return kept === later ? replacing(best, later) : best;
 }
 
 /** A repair is slow and its result is never exact, so it runs only after every better plan has failed. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { backupAdvantage, type CountedResult, deservesComparison, isBetter } from './results.js';
+import { backupAdvantage, type CountedResult, deservesComparison, isBetter, replacing } from './results.js';
 
 /** The damaged database has revision 100. */
 function counted(
@@ -48,3 +48,12 @@ test.each([
     expect(backupAdvantage(result, { path: 'backup', revision: 80, keys: 849 })).toBe(advantage);
   },
 );
+
+test('a result that replaces that of a confirmed snapshot has a warning', () => {
+  const database = counted('database', 102, 50);
+  expect(replacing(disputed, database).plan.base.warnings).toEqual([
+    'snapshot and the log lead to other data',
+  ]);
+  expect(replacing(unconfirmed, database)).toBe(database);
+  expect(replacing(counted('empty', 1, 0), database)).toBe(database);
+});

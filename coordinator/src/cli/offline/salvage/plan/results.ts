@@ -38,6 +38,12 @@ export function isBetter(later: CountedResult, best: CountedResult): boolean {
   return gain > 0 && gain + later.keys - best.keys > 0;
 }
 
+/** etcd also reaches a later revision if it applies entries twice after a lost write, so the snapshot may be right. */
+export function replacing({ plan: { base } }: CountedResult, later: CountedResult): CountedResult {
+  if (base.kind !== 'snapshot' || base.warnings.length > 0) return later;
+  return withWarning(later, `${base.name} and the log lead to other data`);
+}
+
 export function withWarning(counted: CountedResult, warning: string): CountedResult {
   const { base } = counted.plan;
   return { ...counted, plan: { ...counted.plan, base: { ...base, warnings: [...base.warnings, warning] } } };
