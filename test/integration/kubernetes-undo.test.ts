@@ -275,7 +275,7 @@ describe.runIf(hasTools)('Kubernetes', () => {
   test('the command by name restores an object from the archive, after a typo and although it exists again', async () => {
     const log = await plane.must('coordinator data log /registry/ --limit 1');
     const byName = /by name: (.*) KIND\S+$/m.exec(log.stderr)![1];
-    const typo = await plane.run(`${byName} svc/edge/gateway --yes`);
+    const typo = await plane.run(`${byName} servce/edge/gateway --yes`);
     expectExit(typo, 1, '--only service/edge/gateway --dry-run');
     await plane.create([serviceManifest('namespace: edge, name: gateway')]);
     const kept = await plane.must(`${byName} Services/edge/gateway --yes`);

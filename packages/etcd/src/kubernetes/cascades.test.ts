@@ -130,3 +130,9 @@ test('a trickle of other deletes extends a cascade by only a few objects', () =>
   const { found } = analyze([['namespaces/x', intact], ...secrets, ...trickle, ['namespaces/x', marked]]);
   expect(found[0]!.preceding.objects).toBe(3);
 });
+
+test('an object that was created again does not count as deleted before its namespace', () => {
+  const replaced: Step[] = [['roles/x/a', intact], ['roles/x/a'], ['roles/x/a', intact]];
+  const { found } = analyze([['namespaces/x', intact], ...replaced, ['namespaces/x', marked]]);
+  expect(found[0]!.preceding.objects).toBe(0);
+});

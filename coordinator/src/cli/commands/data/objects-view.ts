@@ -66,7 +66,9 @@ export function objectRestorePlanText(selection: ObjectSelection, plan: Plan, li
   return [
     ...(until?.at ? [formatPointInTime(until)] : []),
     ...rootLines(selection, listsAll),
-    `Objects of ${describeTarget(target)} in ${describeRestoreSource(selection)}${moment}:`,
+    target.kind === 'objects'
+      ? `Objects of ${describeTarget(target)}, each from just before its deletion:`
+      : `Objects of ${describeTarget(target)} in ${describeRestoreSource(selection)}${moment}:`,
     renderTable(['ACTION', 'KIND', 'COUNT', 'NAMES', 'REASON'], rows),
     ...linesOf('detail'),
     ...warnings.map((warning) => `warning: ${warning}`),
@@ -163,7 +165,7 @@ function deletionWarnings({ target, deletion, unavailable = [] }: ObjectSelectio
   const warnings: string[] = [];
   if (preceding.objects > 0)
     warnings.push(
-      `more objects (${preceding.objects}) were deleted just before the ${target.kind}; to include them: ${restoreObjectsCommand(target)} --until ${preceding.revision - 1}`,
+      `more objects (${preceding.objects}) were deleted just before the ${target.kind}; to add them after this restore: ${restoreObjectsCommand(target)} --until ${preceding.revision - 1}`,
     );
   if (previousRevision !== undefined)
     warnings.push(

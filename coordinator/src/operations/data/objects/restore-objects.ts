@@ -63,7 +63,8 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeyRestoreResult
     const { target, cluster, source, sourceRevision, deleted } = this.selection;
     const { name } = cluster.topology;
     const byKind = kubernetes.indexBy(objects.filter(kubernetes.isRestored), ({ kind }) => [kind]);
-    const what = `${describeTarget(target)} in ${name} from ${describeRestoreSource(this.selection)}`;
+    const origin = target.kind === 'objects' ? '' : ` from ${describeRestoreSource(this.selection)}`;
+    const what = `${describeTarget(target)} in ${name}${origin}`;
     const steps = [...byKind].map(([kind, { length }]) => `restore ${kind} (${length})`);
     if (rewrites.length > 0) steps.unshift(`rewrite objects that share a revision (${rewrites.length})`);
     return {
