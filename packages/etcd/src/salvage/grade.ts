@@ -70,6 +70,6 @@ function lostRevisions({ witnesses }: SalvagePlan, outcome: SalvageOutcome | und
 function describeLostRange({ unit, first, last }: LostRange): string {
   const [one, many] = unit === 'entries' ? ['Raft entry', 'Raft entries'] : ['Revision', 'Revisions'];
   if (last === null)
-    return `${many} after ${first - 1} are lost, if there were any: the end of the log is unreadable or missing.`;
+    return `${many} after ${first - 1} are lost, if there were any: the end of the ${unit === 'entries' ? 'log' : 'database'} is unreadable or missing.`;
   return first === last ? `${one} ${first} is lost.` : `${many} ${first} to ${last} are lost.`;
 }

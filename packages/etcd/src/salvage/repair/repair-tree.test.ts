@@ -194,7 +194,18 @@ test('a later write of the same value does not locate a record that is older tha
 
 test('a tree that ends before the log is not replayed across the gap', async () => {
   const result = await repair(zeroPageWith(database(history()), '<40>'), logOf(history({}, 50)), 45);
-  expect(result).toMatchObject({ base: { revision: 39, index: 143 }, lost: [{ first: 40 }] });
+  expect(result).toMatchObject({
+    base: { revision: 39, index: 143 },
+    lost: [
+      { first: 40, last: 40 },
+      { first: 41, last: null },
+    ],
+  });
+});
+
+test('without a log, no revision after the last readable one is claimed to exist', async () => {
+  const { lost } = await repair(zeroPageWith(database(history()), 'authUsers'), []);
+  expect(lost).toEqual([{ unit: 'revisions', first: 42, last: null }]);
 });
 
 test('the leases are those at the start of the replay', async () => {

@@ -108,15 +108,20 @@ async function findPosition(file: DamagedFile, log: LogEvidence): Promise<Positi
   const filled = holes.find(({ last }) => last === newest);
   const end = {
     first: filled?.first ?? newest + 1,
-    last: Math.max(newest + 1, compacted, pages.highestRevision),
+    last: Math.max(newest, compacted, pages.highestRevision),
   };
+  const unknown = { first: end.last + 1, last: Number.POSITIVE_INFINITY };
   const warnings = [`its records end at revision ${newest}, and no log continues from there`];
   return {
     index,
     revision: newest,
     isReplayed: false,
     log,
-    holes: [...holes.filter(({ first }) => first < end.first), end],
+    holes: [
+      ...holes.filter(({ first }) => first < end.first),
+      ...(end.first <= end.last ? [end] : []),
+      unknown,
+    ],
     warnings,
   };
 }
@@ -156,11 +161,7 @@ async function rebuild(
     base: { kind: 'repaired', index, term: 0, revision },
     isReplayed,
     fills,
-    lost: lost.slice(0, lostRangesMax).map(({ first, last }, at) => ({
-      unit: 'revisions',
-      first,
-      last: at === lostRangesMax - 1 ? lost.at(-1)!.last : last,
-    })),
+    lost: lostRanges(lost),
     warnings: [
       ...position.warnings,
       ...describeDoubts(file, position, lost),
@@ -170,6 +171,15 @@ async function rebuild(
       ...warnings,
     ],
   };
+}
+
+function lostRanges(holes: readonly RevisionRange[]): LostRange[] {
+  const bounded = holes.filter(({ last }) => Number.isFinite(last));
+  const merged = bounded
+    .slice(0, lostRangesMax)
+    .map(({ first, last }, at) => ({ first, last: at === lostRangesMax - 1 ? bounded.at(-1)!.last : last }));
+  const open = holes.slice(bounded.length).map(({ first }) => ({ first, last: null }));
+  return [...merged, ...open].map((range) => ({ unit: 'revisions', ...range }));
 }
 
 async function* recordsUpTo(

@@ -31,7 +31,7 @@ export interface SourceProblem {
 
 export const rejectionTexts = {
   otherHistory: 'it is from another history: the log has another raft term at its index',
-  outsideLog: 'the log does not include its last raft entry, so the log cannot be shown to continue it',
+  outsideLog: 'no readable WAL has its last raft entry, so none is known to continue it',
   afterTarget: 'it is newer than the revision of --until',
 };
 
