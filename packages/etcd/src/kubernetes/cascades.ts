@@ -114,8 +114,8 @@ export class DeletionCascades {
   private preceding(origin: ObjectRemoval): DeletionCascade['preceding'] {
     const found = { objects: 0, revision: origin.revision };
     const series = [origin.revision];
-    for (const { revision, lastRevision, nextRevision, owners } of this.byContainer.get(origin.path.key) ??
-      []) {
+    const contents = this.byContainer.get(origin.path.key) ?? [];
+    for (const { revision, lastRevision, nextRevision, owners } of contents) {
       if (revision >= origin.revision || nextRevision < origin.revision || owners.length > 0) continue;
       const end = Math.min(lastRevision, found.revision);
       if (revision < origin.createRevision || !keepsPace(series, end, this.isApart)) break;
