@@ -11,12 +11,12 @@ ignoredBuiltDependencies: [esbuild, protobufjs]
 # Commands in node_modules/.bin are links: pnpm's scripts there start five programs before the one that was asked for.
 preferSymlinkedExecutables: true
 
-# Floors below which a known hole is open.
+# Minimum versions, also for indirect dependencies. They exclude releases with known vulnerabilities.
 overrides:
   "@grpc/grpc-js": ^1.14.4
-  node-forge: ^1.4.5
+  node-forge: ^1.7.0
   protobufjs: ^7.5.5
-  systeminformation: ^6.0.2
+  systeminformation: ^6.8.0
   ws: ^8.23.4
 
 # grpc-js sends an IP address as the TLS server name, which RFC 6066 forbids and Node.js 26 rejects. With the patch it sends

@@ -1,6 +1,9 @@
-/** The agent's version, read from package.json. */
+/** The program's version. A package records its build next to the bundle, and a checkout has only the workspace's version. */
 import { readFileSync } from 'node:fs';
 
-export const version = (
-  JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as { version: string }
-).version;
+export const version: string = versionIn('../package.json') ?? versionIn('../../package.json')!;
+
+function versionIn(manifest: string): string | undefined {
+  return (JSON.parse(readFileSync(new URL(manifest, import.meta.url), 'utf8')) as { version?: string })
+    .version;
+}

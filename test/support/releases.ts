@@ -47,9 +47,13 @@ export async function releasedPrograms(commit: string): Promise<ReleasedPrograms
 async function bundle(commit: string, source: string): Promise<void> {
   const { build } = await import('esbuild');
   const archive = join(source, 'source.tar');
-  execFileSync('git', ['archive', '-o', archive, commit, ...names, 'packages', 'tsconfig.base.json'], {
-    cwd: repoRoot,
-  });
+  execFileSync(
+    'git',
+    ['archive', '-o', archive, commit, ...names, 'packages', 'package.json', 'tsconfig.base.json'],
+    {
+      cwd: repoRoot,
+    },
+  );
   execFileSync('tar', ['-xf', archive, '-C', source]);
   const projects = [...names, ...readdirSync(join(source, 'packages')).map((name) => `packages/${name}`)];
   for (const name of names) {
@@ -78,6 +82,7 @@ async function bundle(commit: string, source: string): Promise<void> {
     });
     cpSync(join(source, name, 'package.json'), join(out, 'package.json'));
     cpSync(join(repoRoot, name, 'proto'), join(out, 'proto'), { recursive: true });
+    cpSync(join(source, 'package.json'), join(out, '..', 'package.json'));
     writeFileSync(join(out, 'main.js'), "import './bundle/main.cjs';\n");
   }
 }

@@ -20,7 +20,7 @@ export function copyBuild(checkout: string, target: string, without: readonly st
   const parts = ['agent', 'coordinator'].flatMap((program) =>
     ['bin', 'bundle', 'proto', 'package.json'].map((part) => join(program, part)),
   );
-  for (const part of [...parts, 'scripts/setup'])
+  for (const part of [...parts, 'package.json', 'scripts/setup'])
     cpSync(join(checkout, part), join(target, part), { recursive: true });
   // The launcher lists this directory before it accepts a bundle.
   mkdirSync(join(target, 'packages'));

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { elfArchitecture } from '@etcd-agent/etcd';
 import fc from 'fast-check';
-import { type Headers, pack } from 'tar-stream';
+import { type Header, pack } from 'tar-stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { UnpackError, unpackEtcd, unpackLimits } from './unpack.js';
 
@@ -18,7 +18,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(home, { recursive: true }));
 
-type Entry = readonly [header: Headers, content?: string];
+type Entry = readonly [header: Partial<Header> & Pick<Header, 'name'>, content?: string];
 
 /** Writes a .tar.gz with these entries and returns its path. */
 async function archive(...entries: Entry[]): Promise<string> {

@@ -10,7 +10,7 @@ import { type Readable, Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { elfArchitecture, elfHeadBytes } from '@etcd-agent/etcd';
-import { extract, type Headers } from 'tar-stream';
+import { extract, type Header } from 'tar-stream';
 
 const etcdBinaryNames: ReadonlySet<string> = new Set(['etcd', 'etcdctl', 'etcdutl']);
 
@@ -93,7 +93,7 @@ async function unpackArchive(file: string, into: string, limits: UnpackLimits): 
 }
 
 /** Returns the name of the executable in a tar entry, or undefined if the entry should be skipped. */
-function binaryName(header: Headers, { binaryBytesMax }: UnpackLimits): string | undefined {
+function binaryName(header: Header, { binaryBytesMax }: UnpackLimits): string | undefined {
   const parts = header.name.split('/').filter((part) => part !== '' && part !== '.');
   if (header.name.startsWith('/') || parts.includes('..') || header.name.includes('\0'))
     throw new UnpackError(`it contains the unsafe path ${JSON.stringify(header.name.slice(0, 100))}`);

@@ -68,7 +68,7 @@ async function architectureOfFile(path: string): Promise<string | undefined> {
     pipeline(createReadStream(path), createGunzip(), archive).catch(() => {});
     for await (const entry of archive) {
       if (entry.header.type === 'file' && basename(entry.header.name) === 'etcd')
-        return elfArchitecture(await headOf(entry));
+        return elfArchitecture(await headOf(entry as AsyncIterable<Buffer>));
       entry.resume();
     }
     return undefined;
