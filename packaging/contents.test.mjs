@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { afterAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, describe, expect, test } from 'vitest';
 import { configKeys, configSchema } from '../agent/dist/host/config.js';
 import { definitions } from '../coordinator/dist/cli/definitions/index.js';
 import {
@@ -19,7 +19,6 @@ import { copyrightFile, licencesOf } from './licences.mjs';
 import { manualPage } from './manual.mjs';
 import { packages } from './packages.mjs';
 import { scriptsOf } from './scripts.mjs';
-import { sourceDate } from './source-date.mjs';
 import { topologyPage } from './topology-page.mjs';
 
 const [agent, coordinator] = packages;
@@ -259,21 +258,4 @@ describe.each([
   test('prints nothing on upgrade', () => {
     expect(removed(mkdtempSync(join(work, 'state-')), upgrade)).toBe('');
   });
-});
-
-test('the package timestamp is deterministic, even without git', async () => {
-  expect(await sourceDate({ SOURCE_DATE_EPOCH: '7' })).toBe(7);
-  const fixed = await sourceDate({});
-  expect(fixed).toBeGreaterThan(1_700_000_000);
-  expect(fixed).toBe(await sourceDate({}));
-  const { PATH } = process.env;
-  const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
-  try {
-    process.env.PATH = work;
-    expect(await sourceDate({})).toBe(1_767_225_600);
-    expect(stderr).toHaveBeenCalledWith(expect.stringContaining('SOURCE_DATE_EPOCH'));
-  } finally {
-    stderr.mockRestore();
-    process.env.PATH = PATH;
-  }
 });

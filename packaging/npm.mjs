@@ -6,16 +6,17 @@ import { run } from '../scripts/setup/child.mjs';
 import { bundleProgram } from '../scripts/setup/esbuild.mjs';
 import { root } from '../scripts/setup/paths.mjs';
 import { licencesOf } from './licences.mjs';
+import { sourceVersion } from './source-version.mjs';
 
 const folder = join(root, 'npm');
 
 /** By program: the name of its command. */
 const commands = { agent: 'etcd-agent', coordinator: 'coordinator' };
 
-/** Rebuilds `npm/` from the current sources. @throws {Failure} */
-export async function makeNpmFolder() {
+/** Rebuilds `npm/` from the current sources. @param {string} [build] the programs' version @throws {Failure} */
+export async function makeNpmFolder(build) {
   rmSync(folder, { recursive: true, force: true });
-  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  const version = build ?? (await sourceVersion()).version;
   const libraries = new Set();
   for (const [program, command] of Object.entries(commands)) {
     const bundle = await bundleProgram(program, 'node20');
@@ -32,9 +33,9 @@ export async function makeNpmFolder() {
   put('LICENCES.txt', texts.join(`\n${'-'.repeat(72)}\n\n`));
 }
 
-/** @param {string} out where the tarball goes @returns {Promise<string>} its path */
-export async function packNpm(out) {
-  await makeNpmFolder();
+/** @param {string} out where the tarball goes @param {string} [build] @returns {Promise<string>} its path */
+export async function packNpm(out, build) {
+  await makeNpmFolder(build);
   const { name, version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   mkdirSync(out, { recursive: true });
   await run('npm', ['pack', '--ignore-scripts', '--pack-destination', out], {

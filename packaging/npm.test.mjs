@@ -37,7 +37,7 @@ function installed(name, source) {
 
 function expectPrograms(run) {
   for (const command of ['coordinator', 'etcd-coordinator', 'etcd-agent'])
-    expect(run(command, '--version')).toMatch(/^\d+\.\d+\.\d+\n$/);
+    expect(run(command, '--version')).toMatch(/^\d+\.\d+\.\d+(\+\d{14}\.g[\w.]+)?\n$/);
   writeFileSync(
     join(work, 'cluster.yaml'),
     run('coordinator', 'template').replace('rsa, size: 4096', 'ecdsa, size: 256'),

@@ -2,23 +2,23 @@
 // A .deb or .rpm that has not changed is not made again. `--lint` has rpmlint and lintian judge them, which takes some minutes: exit
 // code 1 where they find what is not waived.
 // `--arch amd64|arm64|all` selects the architectures (default: amd64). `--sign KEY` signs the .rpm files with a GPG key.
-// Options, for tests: --version X.Y.Z, --out FOLDER, --package NAME, --level 0..9 (of gzip).
-import { readFileSync, rmSync, statSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+// Options, for tests: --version X.Y.Z[+BUILD], --out FOLDER, --package NAME, --level 0..9 (of gzip).
+import { rmSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { buildPackages, levelDefault, outDefault } from '../packaging/build.mjs';
 import { lint, linters } from '../packaging/check.mjs';
 import { packNpm } from '../packaging/npm.mjs';
 import { packages, rpmArchitectures } from '../packaging/packages.mjs';
 import { findSigningKey } from '../packaging/rpm.mjs';
-import { sourceDate } from '../packaging/source-date.mjs';
+import { sourceVersion } from '../packaging/source-version.mjs';
 import { availableFormats, requireTools } from '../packaging/tools.mjs';
 import { build } from './setup/build.mjs';
 import { installDependencies } from './setup/dependencies.mjs';
 import { Failure, runScript } from './setup/failure.mjs';
 import { withLock } from './setup/lock.mjs';
 import { checkNode } from './setup/node-version.mjs';
-import { cache, root, scratch } from './setup/paths.mjs';
+import { cache, scratch } from './setup/paths.mjs';
 
 await runScript(async () => {
   checkNode();
@@ -36,9 +36,10 @@ await runScript(async () => {
     const signingKey = signs ? await findSigningKey(options.sign) : undefined;
     await installDependencies();
     await build();
-    const release = { version: options.version, seconds: await sourceDate() };
+    const source = await sourceVersion();
+    const release = { ...source, version: options.version ?? source.version };
     const files = await buildPackages({ ...options, release, kinds, signingKey });
-    if (options.wanted.length === packages.length) files.push(await packNpm(options.out));
+    if (options.wanted.length === packages.length) files.push(await packNpm(options.out, release.version));
     for (const file of files) {
       const mebibytes = (statSync(file).size / 1024 ** 2).toFixed(1);
       console.log(`${file} (${mebibytes} MiB)`);
@@ -51,7 +52,6 @@ await runScript(async () => {
 });
 
 function readOptions() {
-  const { version: own } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   const string = { type: 'string' };
   try {
     const { values } = parseArgs({
@@ -65,9 +65,13 @@ function readOptions() {
         lint: { type: 'boolean', default: false },
       },
     });
-    const { version = own, out = outDefault, package: only, level = String(levelDefault) } = values;
+    const { version, out = outDefault, package: only, level = String(levelDefault) } = values;
     const known = only === undefined || packages.some(({ name }) => name === only);
-    if (!/^\d+\.\d+\.\d+$/.test(version) || !/^\d$/.test(level) || !known)
+    if (
+      (version !== undefined && !/^\d+\.\d+\.\d+(\+[\da-z.]+)?$/.test(version)) ||
+      !/^\d$/.test(level) ||
+      !known
+    )
       throw new Error('a value is not of its option');
     const wanted = packages.filter(({ name }) => only === undefined || name === only);
     const architectures = Object.entries(rpmArchitectures)

@@ -32,14 +32,18 @@ export async function coordinatorPackage(): Promise<string> {
 
 export async function coordinatorRpm(): Promise<string> {
   defaultBuild ??= build('packages');
-  return named(await defaultBuild, /^.*\/etcd-coordinator-[\d.]+-1\.x86_64\.rpm$/)[0];
+  return named(await defaultBuild, /^.*\/etcd-coordinator-[^/]+-1\.x86_64\.rpm$/)[0];
 }
 
 let newer: Promise<AgentPackage> | undefined;
 
-/** The same program with a higher version number, for upgrade tests. Uncompressed, for speed. */
+/** The same program with the version of a later commit, for upgrade tests. Uncompressed, for speed. */
 export function newerAgentPackage(): Promise<AgentPackage> {
-  newer ??= build('newer', '--version', '99.0.0', '--level', '0', '--package', 'etcd-agent').then(find);
+  const { version } = JSON.parse(readFileSync(join(checkoutDir, 'package.json'), 'utf8')) as {
+    version: string;
+  };
+  const later = `${version}+29990101000000.g00000000`;
+  newer ??= build('newer', '--version', later, '--level', '0', '--package', 'etcd-agent').then(find);
   return newer;
 }
 
@@ -78,7 +82,7 @@ async function build(directory: string, ...options: string[]): Promise<string[]>
 
 /** The bundles stand for the programs' sources, because every test command builds them first. */
 function hashInputs(): string {
-  const hash = createHash('sha256');
+  const hash = createHash('sha256').update(readFileSync(join(checkoutDir, 'package.json')));
   for (const directory of ['agent/bundle', 'agent/systemd', 'coordinator/bundle', 'packaging']) {
     for (const name of readdirSync(join(checkoutDir, directory), {
       recursive: true,
@@ -94,7 +98,7 @@ function hashInputs(): string {
 
 function find(files: readonly string[]): AgentPackage {
   const deb = named(files, /^.*\/etcd-agent_(.*)-1_amd64\.deb$/);
-  const rpm = named(files, /^.*\/etcd-agent-[\d.]+-1\.x86_64\.rpm$/);
+  const rpm = named(files, /^.*\/etcd-agent-[^/]+-1\.x86_64\.rpm$/);
   return { deb: deb[0], rpm: rpm[0], version: deb[1]! };
 }
 

@@ -78,7 +78,7 @@ To install without ssh, copy the package to each host and run as root:
   apt-get install -y ./etcd-agent_*.deb       (or dnf install -y --disablerepo='*' ./etcd-agent-*.rpm)
   etcd-agent enrol --token-file -             (paste the output of coordinator token NODE, then press Enter and Ctrl-D)
   systemctl enable --now etcd-agent`,
-    examples: ['install --package ./etcd-agent_0.2.0-1_amd64.deb', 'install --repo --user ops etcd2'],
+    examples: ['install --package ./etcd-agent_*_amd64.deb', 'install --repo --user ops etcd2'],
   }),
   token: defineCommand({
     group: manualStagesHelpGroup,

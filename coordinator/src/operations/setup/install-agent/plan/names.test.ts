@@ -1,6 +1,8 @@
 /** Package names and versions must be interpreted the same way as by dpkg and rpm. */
+
+import { comparePackageVersions } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
-import { comparePackageVersions, parsePackageFileName } from './package-name.js';
+import { parsePackageFileName } from './package-name.js';
 
 it.each([
   ['etcd-agent_0.1.0_amd64.deb', { kind: 'deb', version: '0.1.0', machine: 'x86_64' }],
@@ -32,6 +34,10 @@ it('versions are ordered numerically, with prereleases before their release', ()
     '0.1.0-2',
     '0.1.1',
     '0.2.0',
+    '0.3.0-1',
+    '0.3.0+20270102033402.gffffffff-1',
+    '0.3.0+20270102033402.gffffffff.dirty-1',
+    '0.3.0+20270102033403.g00000000-1',
     '0.10.0',
     '1.0',
   ];

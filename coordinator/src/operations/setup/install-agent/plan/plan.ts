@@ -4,10 +4,11 @@
  * the planner again.
  */
 
+import { comparePackageVersions } from '@etcd-agent/protocol';
 import { manualInstallAdvice, refusalAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import type { PackageKind, PackageName } from './package-name.js';
-import { comparePackageVersions, sortPackagesNewestFirst } from './package-name.js';
+import { sortPackagesNewestFirst } from './package-name.js';
 import type { HostProbe } from './probe.js';
 
 /** Minimum supported systemd version (the one shipped with RHEL 8). */
