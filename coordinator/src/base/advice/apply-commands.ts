@@ -30,3 +30,8 @@ export function suggestedStageCommand(stage: string): string {
 export function manualOrConvergeAdvice(manual: string): string {
   return converging === undefined ? manual : suggestedApplyCommand();
 }
+
+/** Returns the command that upgrades the agents, with a placeholder for the package file. */
+export function suggestedAgentUpgradeCommand(): string {
+  return `${suggestedStageCommand('install')} --package PACKAGE`;
+}

@@ -7,7 +7,12 @@ import { conditional, type Problem, sortBySeverity, type Verdict, waitAction } f
 import type { ExitCodeName } from '../../base/failure.js';
 import { type ClusterSummary, clusterSummary } from './cluster-summary.js';
 import { findBackupProblems } from './findings/backups.js';
-import { findPendingChanges, findUnfinishedChange, shouldResumeFirst } from './findings/changes.js';
+import {
+  findDifferentBuilds,
+  findPendingChanges,
+  findUnfinishedChange,
+  shouldResumeFirst,
+} from './findings/changes.js';
 import { findHealingNotes } from './findings/healing.js';
 import { findNodeProblems } from './findings/nodes.js';
 import { findPrecondition } from './findings/preconditions.js';
@@ -71,6 +76,7 @@ function findProblems(summary: ClusterSummary): ClusterProblem[] {
     ...findBackupProblems(summary),
     ...findHealingNotes(summary),
     ...findStateDirNotes(summary),
+    ...findDifferentBuilds(summary),
   ]);
 }
 

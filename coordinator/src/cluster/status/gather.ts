@@ -15,6 +15,7 @@ import { readRotation } from '../../store/ca/rotation-record.js';
 import { type DamagedFile, DamagedStateFailure } from '../../store/state/damaged-file.js';
 import type { ClusterRecord, RotationRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { version } from '../../version.js';
 import { withPeerTlsErrors } from '../agents/peer-tls.js';
 import { queryAgents, withAgents } from '../agents/query-agents.js';
 import { type AuthDrift, detectAuthDrift } from '../auth/auth-drift.js';
@@ -47,6 +48,7 @@ export interface ClusterStatusInputs {
   /** The member list and endpoint health read from etcd, or undefined if the cluster has not been bootstrapped. */
   readonly observed: ClusterView | undefined;
   readonly agents: AgentsView;
+  readonly coordinatorVersion?: string;
   /** The nodes whose members this host cannot reach, but which have just served their own agent a linearizable read. */
   readonly agentReads?: readonly string[];
   /** The coordinator command that holds the state directory's lock, such as `restart`. */
@@ -113,6 +115,7 @@ export async function gatherClusterFacts(
     desired,
     observed: observed && (await checkPeerPorts(cluster, observed, agents)),
     agents,
+    coordinatorVersion: version,
     agentReads: await readThroughAgents(cluster, observed, agents),
     runningCommand: (await runningCommand(cluster.state))?.replace(/^coordinator /, ''),
     authDrift: await recent('auth', () => detectAuthDrift(cluster, record)),

@@ -2,6 +2,7 @@
 
 import {
   commandAction,
+  comparePackageVersions,
   conditional,
   editTopology,
   problemOf,
@@ -9,7 +10,7 @@ import {
   type Severity,
   taskAction,
 } from '@etcd-agent/protocol';
-import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
+import { suggestedAgentUpgradeCommand, suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { runningVersions } from '../../agents/plan/versions.js';
 import { tolerableNodeFailures } from '../../members/plan/operation-quorum.js';
@@ -98,6 +99,36 @@ function findUnfinishedUpgrade({ members, record }: ClusterSummary, severity: Se
 
 export function findPendingChanges(summary: ClusterSummary): ClusterProblem[] {
   return [...findAdoption(summary), ...findRewrittenFiles(summary), ...findPendingRestarts(summary)];
+}
+
+/** An upgrade of the packages can wait until every member serves. */
+export function findDifferentBuilds({ agents, facts, isWhole }: ClusterSummary): ClusterProblem[] {
+  const own = facts.coordinatorVersion;
+  if (own === undefined || !isWhole) return [];
+  const builds = agents.flatMap(({ name, version }) => (version === null ? [] : { name, version }));
+  const newest = [own, ...builds.map(({ version }) => version)].sort(comparePackageVersions).at(-1)!;
+  // A coordinator that runs from a checkout has no build ID, and may be any build of its release.
+  const isCurrent = newest === own || newest.startsWith(`${own}+`);
+  const others = builds.filter(({ version }) => version !== (isCurrent ? newest : own));
+  if (others.length === 0) return [];
+  const versions = [...new Set(others.map(({ version }) => version))].join(' or ');
+  return [
+    problemOf('buildsDiffer', {
+      nodes: others.map(({ name }) => name),
+      severity: 'note',
+      cause: isCurrent
+        ? `etcd-agent ${versions} is older than ${newest}`
+        : `etcd-agent is ${versions}, but this coordinator is ${own}`,
+      consequence: isCurrent
+        ? 'An older agent lacks the later fixes and features'
+        : "An older coordinator may reject a newer agent's responses",
+      actions: [
+        isCurrent
+          ? taskAction([], 'with the newer .deb or .rpm as PACKAGE, run', suggestedAgentUpgradeCommand())
+          : taskAction([], `install etcd-coordinator ${newest} on this host`),
+      ],
+    }),
+  ];
 }
 
 function findAdoption({ record }: ClusterSummary): ClusterProblem[] {

@@ -23,6 +23,7 @@ export const coordinatorProblemIds = [
   'changeUnfinished',
   'upgradeUnfinished',
   'restartPending',
+  'buildsDiffer',
   'filesRewritten',
   'tlsFailure',
   'certificateUnreadable',
