@@ -8,7 +8,7 @@ export const unitTests = [
   '{agent,coordinator,packages/*}/src/**/*.test.ts',
   'test/unit/**/*.test.ts',
   'scripts/**/*.test.mjs',
-  'packaging/{contents,let-etcd-start}.test.mjs',
+  'packaging/{contents,let-etcd-start,source-version}.test.mjs',
 ];
 
 /** The `core` suite of `npm test`, which starts real processes and a real cluster. */
@@ -130,6 +130,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/patroni-restore.test.ts': 240,
   'test/hosts/patroni.test.ts': 180,
   'test/hosts/readme.test.ts': 110,
+  'test/hosts/release-upgrade.test.ts': 400,
   'test/hosts/rounds.test.ts': 90,
   'test/hosts/sandbox.test.ts': 170,
   'test/hosts/scenarios.test.ts': 120,

@@ -1,7 +1,9 @@
 /** Builds the real packages from this checkout, as `npm run package` does. Unchanged packages are not rebuilt. */
+import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { describeCommandOutput, mustRun } from './commands.js';
 import type { LabHost } from './host.js';
 import { withBuildLock } from './locks.js';
@@ -54,6 +56,24 @@ export async function arm64Packages(): Promise<{ agentRpm: string; coordinatorDe
     agentRpm: named(files, /^.*\/etcd-agent-[^/]*\.aarch64\.rpm$/)[0],
     coordinatorDeb: named(files, /^.*\/etcd-coordinator_[^/]*_arm64\.deb$/)[0],
   };
+}
+
+/** The packages that an earlier commit builds with its own scripts and dependencies. */
+export async function releasedPackages(commit: string): Promise<AgentPackage & { coordinatorDeb: string }> {
+  const out = join(cacheDir, `release-${commit}`);
+  await withBuildLock(commit, async () => {
+    if (existsSync(out)) return;
+    const clone = `${out}.source`;
+    rmSync(clone, { recursive: true, force: true });
+    await mustRun('git', ['clone', '--quiet', '--shared', '--no-checkout', checkoutDir, clone]);
+    await mustRun('git', ['-C', clone, 'checkout', '--quiet', commit]);
+    // The build downloads its dependencies, so it needs this machine's registry settings.
+    await promisify(execFile)(process.execPath, ['scripts/package.mjs'], { cwd: clone, timeout: buildMsMax });
+    renameSync(join(clone, 'packaging', 'out'), out);
+    rmSync(clone, { recursive: true });
+  });
+  const files = readdirSync(out).map((name) => join(out, name));
+  return { ...find(files), coordinatorDeb: named(files, /^.*\/etcd-coordinator_.*_amd64\.deb$/)[0] };
 }
 
 /** A package unpacks to about 100 MB. */

@@ -495,3 +495,36 @@ test("a node's damaged record in the state directory is reported once", () => {
   expect(listOf(staged, { stateDir: { damage, exposedKeys: [] } })).toEqual(['stateDamaged']);
   expect(listOf(staged)).toEqual(['agentRejected n2']);
 });
+
+describe('different builds', () => {
+  const early = '0.3.0+20270102033402.gffffffff';
+  const late = '0.3.0+20270102033403.g00000000';
+  function diagnosisWith(coordinatorVersion: string, versions: string[], staged: Staged = {}) {
+    const facts = statusFactsOf(staged);
+    const rows = facts.agents.rows.map((row, at) => ({ ...row, version: versions[at]! }));
+    return diagnose({ ...facts, coordinatorVersion, agents: { ...facts.agents, rows } });
+  }
+
+  test.each([
+    ['every agent is of the previous release', late, ['0.2.0', '0.2.0', '0.2.0'], 'n0 n1 n2', '--package'],
+    ['one agent is of an earlier commit', late, [late, early, late], 'n1', '--package'],
+    ['the coordinator runs from a checkout', '0.3.0', [late, late, early], 'n2', '--package'],
+    ['the coordinator is older', early, [late, early, early], 'n0', `etcd-coordinator ${late}`],
+  ])('are a note if %s', (_, own, versions, nodes, step) => {
+    const action = { text: expect.stringContaining(step) };
+    expect(diagnosisWith(own, versions)).toMatchObject({
+      exit: 'ok',
+      problems: [{ id: 'buildsDiffer', nodes: nodes.split(' '), action }],
+    });
+  });
+
+  test.each([late, '0.3.0'])('are not reported if the agents match the coordinator %s', (own) => {
+    expect(diagnosisWith(own, [late, late, late]).problems).toEqual([]);
+  });
+
+  test('are not reported during an outage', () => {
+    expect(diagnosisWith(late, [early, early, early], twoLost).problems).toEqual(
+      diagnosisOf(twoLost).problems,
+    );
+  });
+});
