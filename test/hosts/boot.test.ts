@@ -27,7 +27,7 @@ import {
 
 const dataDir = '/var/lib/etcd/default.etcd';
 const stateDir = '/var/lib/etcd-agent';
-const previousRelease = '49b20a35';
+const olderRelease = '49b20a35';
 const units = '/etc/systemd/system';
 const dropIn = `${units}/etcd.service.d/zz-etcd-agent.conf`;
 
@@ -72,10 +72,10 @@ function defineTests(lab: Lab): void {
     await waitForPermits();
   });
 
-  test.runIf(needs(`release ${previousRelease}`))(
+  test.runIf(needs(`release ${olderRelease}`))(
     "an upgraded agent migrates the previous release's unit without restarting etcd",
     async () => {
-      cpSync(dirname((await releasedPrograms(previousRelease)).agent), etcd0.path('/opt/previous'), {
+      cpSync(dirname((await releasedPrograms(olderRelease)).agent), etcd0.path('/opt/previous'), {
         recursive: true,
       });
       const override = `${units}/etcd-agent.service.d/previous.conf`;

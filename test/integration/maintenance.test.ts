@@ -260,6 +260,7 @@ describe(`three members with etcd ${version}`, () => {
     await site.apply(`${thresholds}, ${retention}, ${closedWindow()}`);
     await site.overwrite(2 * quotaBytes);
     expect(site.events('done', 'compact:').length).toBeGreaterThan(0);
+    await waitFor('a defragmentation', () => site.events('done', 'defragment:').length > 0, waitMs);
     site.expectOneAtATime();
 
     const outcome = await waitFor(
