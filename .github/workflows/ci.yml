@@ -114,6 +114,8 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
+          # The package version depends on the history.
+          fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Check that the tag matches the version
