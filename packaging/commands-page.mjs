@@ -8,29 +8,64 @@ import { flattened } from './commands.mjs';
  */
 export function commandsPage(coordinator, examples, exitCodes) {
   const commands = flattened(coordinator).filter(({ runs, path }) => runs && path.length > 1);
+  const shared = sharedOptions(commands);
+  const names = commands.map(({ path }) => path.slice(1).join(' '));
   return `${[
     '# Command reference',
     'This page lists every `coordinator` command with its options and examples.',
-    `    ${commands.map(({ path }) => path.join(' ')).join('\n    ')}`,
+    names.map((name) => `[${name}](#${name.replaceAll(' ', '-')})`).join(',\n'),
     'All commands accept these options:',
     optionTable(coordinator.flags),
     'Exit codes:',
     ['| Code | Meaning |', '|---|---|', ...exitCodes.map(([code, text]) => `| ${code} | ${text} |`)].join(
       '\n',
     ),
-    ...commands.flatMap((command) => section(command, examples[command.path.slice(1).join(' ')])),
+    '## Shared options',
+    optionTable(shared),
+    ...commands.flatMap((command, at) => section(command, examples[names[at]], shared)),
   ].join('\n\n')}\n`;
 }
 
-function section({ path, args, description, flags }, examples) {
-  const own = flags.filter(({ long }) => long !== '--help');
+/** @typedef {{ flags: string, long: string, description: string }} Option */
+
+/** @type {Option} */
+const dryRun = {
+  flags: '--dry-run',
+  long: '--dry-run',
+  description: 'run the checks and print the plan without changing the cluster',
+};
+
+/**
+ * The options that several commands have with the same meaning. If a name has several meanings, only the most common is shared.
+ * @param {import('./commands.mjs').Command[]} commands
+ * @returns {Option[]}
+ */
+function sharedOptions(commands) {
+  const all = commands.flatMap(({ flags }) => flags).filter(({ long }) => long !== '--help');
+  const uses = (option) => all.filter((each) => isSameOption(each, option)).length;
+  const repeated = all.filter((option) => uses(option) > 1).sort((a, b) => uses(a) - uses(b));
+  const byName = new Map(repeated.map((option) => [option.long, option]));
+  byName.set(dryRun.long, dryRun);
+  return [...byName.keys()].sort().map((name) => byName.get(name));
+}
+
+/** @param {Option} a @param {Option} b @returns {boolean} */
+function isSameOption(a, b) {
+  // Each command's help words its dry run differently.
+  return a.flags === b.flags && (a.long === '--dry-run' || a.description === b.description);
+}
+
+function section({ path, args, description, flags }, examples, shared) {
+  const common = flags.filter((flag) => shared.some((each) => isSameOption(each, flag)));
+  const own = flags.filter((flag) => flag.long !== '--help' && !common.includes(flag));
+  const distinct = examples.filter((example) => !examples.some((other) => example === `${other} -o json`));
+  const names = common.map(({ long }) => `\`${long}\``);
   return [
     `## ${path.slice(1).join(' ')}`,
-    `    ${[...path, args].join(' ').trimEnd()}${own.length === 0 ? '' : ' [options]'}`,
-    `${description[0].toUpperCase()}${description.slice(1)}.`,
+    `${description[0].toUpperCase()}${description.slice(1)}.${args === '' ? '' : ` Arguments: \`${args}\`.`}`,
+    distinct.map((example) => `    ${path[0]} ${example}`).join('\n'),
     ...(own.length === 0 ? [] : [optionTable(own)]),
-    'Examples:',
-    examples.map((example) => `    ${path[0]} ${example}`).join('\n'),
+    ...(common.length === 0 ? [] : [`[Shared options](#shared-options): ${names.join(', ')}.`]),
   ];
 }
 

@@ -84,8 +84,8 @@ const movesEtcd = (key) => isAddressChange({ path: key }) && !/(dns|ips|agentPor
 
 test('docs/reference/topology.md lists every schema key and how to change it', async () => {
   const later = (key) => {
-    if (isInstallSourceChange({ path: key })) return 'yes, with an upgrade';
-    if (needsRestart({ path: key }) || movesEtcd(key)) return 'yes, with a restart';
+    if (isInstallSourceChange({ path: key })) return 'upgrade';
+    if (needsRestart({ path: key }) || movesEtcd(key)) return 'restart';
     return unsupportedChanges([{ path: key }], 'running').length === 0 ? 'yes' : 'no';
   };
   const page = topologyPage(topologyJsonSchema(), later);

@@ -11,7 +11,7 @@ export function topologyPage(schema, later) {
     'This page lists every key in the topology file, which describes one cluster.',
     '    coordinator template > cluster.yaml\n    coordinator apply -f cluster.yaml --converge',
     'Unknown keys are rejected. To validate the file in an editor, use the JSON schema from `coordinator template --schema`.',
-    'The last column shows whether `apply --converge` can change a value in a running cluster. Until the bootstrap has finished, `coordinator apply -f cluster.yaml` accepts changes to any key except `name` and most of `pki`. You can also [add and remove nodes](../guides/nodes.md#add-or-remove-a-node) in a running cluster.',
+    'The last column shows whether `apply --converge` can change a value in a running cluster, and whether that takes a rolling *restart* or an *upgrade*. Until the bootstrap has finished, `coordinator apply -f cluster.yaml` accepts changes to any key except `name` and most of `pki`.',
     [
       '| Key | Default | Values | Description | Changeable |',
       '|---|---|---|---|---|',

@@ -9,6 +9,6 @@ test('docs/reference/problems.md lists every problem ID once with a meaning and 
     resolve(import.meta.dirname, '../../../../../docs/reference/problems.md'),
     'utf8',
   );
-  const rows = text.slice(text.indexOf('## IDs')).matchAll(/^\| `(\w+)` \| .+ \| \[.+\]\(.+\) \|$/gm);
+  const rows = text.slice(text.indexOf('## IDs')).matchAll(/^\| \[`(\w+)`\]\(.+\) \| .+ \|$/gm);
   expect([...rows].map(([, id]) => id).sort()).toEqual([...catalogIds, ...coordinatorProblemIds].sort());
 });
