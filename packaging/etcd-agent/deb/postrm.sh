@@ -6,7 +6,7 @@ remove_state() (
     for name in backup-owner data-dir dependent-units dispute healing identity 'identity.previous-*' independence \
         lost-writes member-spec new-coordinator package-install pending-enrolment positions process repair \
         replaced-backups retirement scrub snapshot-directories snapshot-history snapshot-mount trial \
-        undecided-snapshots uploads webhook written-files; do
+        undecided-snapshots uploads webhook written-files zeroed-values; do
         rm -f -- $name.json $name.json.damaged*
     done
     rm -f -- agent.lock* .agent.lock.* .*.etcd-agent-tmp boot-permit checked-snapshot.tmp etcd.log etcd.log.1 \
