@@ -55,6 +55,20 @@ test('each host gets the newest package for its format and architecture from a w
   }
 });
 
+test.each([
+  ['0.2.0-1', false],
+  ['100.0.0-1', true],
+])('the package %s causes a warning only if it is newer than the coordinator', async (version, warns) => {
+  const outcome = await install(
+    'el8',
+    '--dry-run',
+    '--package',
+    packageFile(`etcd-agent-${version}.x86_64.rpm`),
+  );
+  expectExit(outcome, 0);
+  expect(outcome.stderr.includes('upgrade the coordinator first')).toBe(warns);
+});
+
 test('two different files with the same version are a usage error', async () => {
   const name = 'etcd-agent-0.2.0-1.x86_64.rpm';
   expectExit(await install('el8', '--package', packageFile(name), packageFile(name, 'signed')), 2);

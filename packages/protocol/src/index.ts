@@ -322,7 +322,7 @@ export {
   withoutGuardNames,
 } from './text/event-messages.js';
 export { moveDataAsideCommand } from './text/move-aside.js';
-export { comparePackageVersions } from './text/package-versions.js';
+export { comparePackageVersions, isLaterBuild } from './text/package-versions.js';
 export { formatBytes, formatDuration } from './text/quantities.js';
 export { selinuxFileContextPattern } from './text/selinux-file-context.js';
 export { timers } from './timers.js';

@@ -31,7 +31,7 @@ export function manualOrConvergeAdvice(manual: string): string {
   return converging === undefined ? manual : suggestedApplyCommand();
 }
 
-/** Returns the command that upgrades the agents, with a placeholder for the package file. */
+/** Returns the command that upgrades the agents, with a placeholder for the package files. */
 export function suggestedAgentUpgradeCommand(): string {
-  return `${suggestedStageCommand('install')} --package PACKAGE`;
+  return `${suggestedStageCommand('install')} --package FILES`;
 }

@@ -12,6 +12,15 @@ export function comparePackageVersions(a: string, b: string): number {
   return compareFields(version, otherVersion) || compareFields(release, otherRelease);
 }
 
+/**
+ * Returns whether a package or program is later than the program with the version `own`. A checkout has no build ID, and
+ * may be any build of its release.
+ */
+export function isLaterBuild(other: string, own: string): boolean {
+  const [version = ''] = other.split(lastHyphen);
+  return !version.startsWith(`${own}+`) && compareFields(version, own) > 0;
+}
+
 const lastHyphen = /-(?=[^-]*$)/;
 
 function compareFields(a: string, b: string): number {

@@ -5,6 +5,7 @@ import {
   comparePackageVersions,
   conditional,
   editTopology,
+  isLaterBuild,
   problemOf,
   type RewrittenFile,
   type Severity,
@@ -107,8 +108,7 @@ export function findDifferentBuilds({ agents, facts, isWhole }: ClusterSummary):
   if (own === undefined || !isWhole) return [];
   const builds = agents.flatMap(({ name, version }) => (version === null ? [] : { name, version }));
   const newest = [own, ...builds.map(({ version }) => version)].sort(comparePackageVersions).at(-1)!;
-  // A coordinator that runs from a checkout has no build ID, and may be any build of its release.
-  const isCurrent = newest === own || newest.startsWith(`${own}+`);
+  const isCurrent = !isLaterBuild(newest, own);
   const others = builds.filter(({ version }) => version !== (isCurrent ? newest : own));
   if (others.length === 0) return [];
   const versions = [...new Set(others.map(({ version }) => version))].join(' or ');
@@ -124,7 +124,11 @@ export function findDifferentBuilds({ agents, facts, isWhole }: ClusterSummary):
         : "An older coordinator may reject a newer agent's responses",
       actions: [
         isCurrent
-          ? taskAction([], 'with the newer .deb or .rpm as PACKAGE, run', suggestedAgentUpgradeCommand())
+          ? taskAction(
+              [],
+              'with the newer agent package for each kind of host, run',
+              suggestedAgentUpgradeCommand(),
+            )
           : taskAction([], `install etcd-coordinator ${newest} on this host`),
       ],
     }),

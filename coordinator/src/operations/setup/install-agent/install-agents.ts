@@ -77,7 +77,10 @@ export function installAgentsChange(
         return mapInParallel(hosts, parallel, async (host) => {
           const outcome = await installAsStep(host, { ...context, report }, operation);
           finished += 1;
-          report(host.target.nodeAddress, outcome.failure === undefined ? 'done' : 'failed');
+          const failed = context.signal.aborted
+            ? 'interrupted; a running package manager continues'
+            : 'failed';
+          report(host.target.nodeAddress, outcome.failure === undefined ? 'done' : failed);
           return { target: host.target, outcome };
         });
       }),

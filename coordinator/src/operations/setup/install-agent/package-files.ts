@@ -5,7 +5,10 @@
 
 import { basename, resolve } from 'node:path';
 import { linuxFiles, sha256OfFile } from '@etcd-agent/platform';
+import { isLaterBuild } from '@etcd-agent/protocol';
 import { Failure } from '../../../base/failure.js';
+import { showNotice } from '../../../base/notices.js';
+import { version } from '../../../version.js';
 import { parsePackageFileName, sortPackagesNewestFirst } from './plan/package-name.js';
 import type { LocalPackage } from './plan/plan.js';
 
@@ -27,13 +30,19 @@ export async function readPackageFiles(paths: readonly string[]): Promise<readon
     else if (chosen.version === file.version && chosen.sha256 !== file.sha256)
       problems.push(`${file.path}: has the same version as ${chosen.path}, but different contents`);
   }
-  if (problems.length === 0) return [...newest.values()];
-  throw new Failure({
-    exit: 'usage',
-    what: 'these packages cannot be used',
-    where: problems,
-    next: 'pass --package files under their original names: etcd-agent_VERSION_ARCH.deb or etcd-agent-VERSION-RELEASE.ARCH.rpm',
-  });
+  if (problems.length > 0)
+    throw new Failure({
+      exit: 'usage',
+      what: 'these packages cannot be used',
+      where: problems,
+      next: 'pass only the agent packages, under their original names: etcd-agent_VERSION_ARCH.deb or etcd-agent-VERSION-RELEASE.ARCH.rpm',
+    });
+  const later = [...newest.values()].find((file) => isLaterBuild(file.version, version));
+  if (later !== undefined)
+    showNotice(
+      `warning: etcd-agent ${later.version} is newer than this coordinator (${version}), which may reject its responses; upgrade the coordinator first`,
+    );
+  return [...newest.values()];
 }
 
 async function readPackageFile(path: string): Promise<LocalPackage | string> {

@@ -67,6 +67,17 @@ describe('the package', () => {
     expect(stepsOf(plan({ programs: ['dpkg', 'apt-get', 'rpm', 'dnf'] }, onlyRpm))).toContain('install dnf');
   });
 
+  it('is upgraded only in the format that is installed', () => {
+    const host = {
+      programs: ['dpkg', 'apt-get', 'rpm', 'dnf'],
+      installed: { deb: undefined, rpm: '0.1.0-1' },
+    };
+    expect(stepsOf(plan(host))).toContain('install dnf');
+    expect(stepsOf(plan(host, { source: { kind: 'files', files: [deb] } }))).toContain(
+      'needs a .rpm package',
+    );
+  });
+
   it('is not reinstalled on an enrolled host that has the same version', () => {
     const planned = planAgentInstall(enrolledHost, { ...desired, enrolled: true });
     expect(planned).toEqual({

@@ -170,7 +170,10 @@ type Part =
   | { readonly kind: 'steps'; readonly steps: readonly AgentInstallStep[]; readonly kept: readonly string[] };
 
 function packageSteps(probe: HostProbe, { source }: DesiredHostState): Part {
-  const kinds = kindsOf(probe);
+  const available = kindsOf(probe);
+  // Another package manager would overwrite the installed files, and would not notice a downgrade.
+  const inUse = available.filter(({ kind }) => probe.installed[kind] !== undefined);
+  const kinds = inUse.length > 0 ? inUse : available;
   if (kinds.length === 0) {
     return refuse(`no supported package manager (apt-get, dnf or yum) found on ${probe.os.name}`, {
       next: "install the agent manually: see guides/manual-stages.md in the source tree's docs directory or in /usr/share/doc/etcd-coordinator",
