@@ -2,8 +2,8 @@
  * Creates a cluster with the packages that the previous release builds, and replays the upgrade steps of CHANGELOG.md while
  * an application writes. Two hosts use the .deb, and the third identifies as EL and uses the .rpm. The tests run in order.
  */
-import { copyFileSync, cpSync, readdirSync } from 'node:fs';
-import { basename } from 'node:path';
+import { copyFileSync, cpSync, readdirSync, readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
 import { rotatingVariant } from '../support/rotation.js';
@@ -13,12 +13,13 @@ import { previousRelease } from '../worlds/incidents/table/older-agents.js';
 import { ClientApplication } from './lab/application.js';
 import { pollUntil, waitMsMax } from './lab/commands.js';
 import { treeHash } from './lab/data-dir.js';
-import { emulateEl8, publishRpms } from './lab/el8.js';
+import { dnf, emulateEl8, publishRpms } from './lab/el8.js';
 import { distributionOnly } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { slowThreshold } from './lab/operator.js';
-import { agentPackage, releasedPackages } from './lab/packages.js';
+import { agentPackage, coordinatorRpm, releasedPackages } from './lab/packages.js';
+import { checkoutDir } from './lab/paths.js';
 import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
 import { mainPid } from './lab/services.js';
 
@@ -126,6 +127,18 @@ function defineTests(lab: Lab): void {
     expect(quarantines()).toEqual(before.quarantines);
     await waitForSuccess(`coordinator snapshot verify --until ${await put('upgraded')}`);
     expect(await etcdPids()).toEqual(before.pids);
+  });
+
+  test("the changelog's dnf command upgrades the coordinator, and repeating it does not downgrade it", async () => {
+    const host = lab.host('etcd2');
+    const previous = (await releasedPackages(previousRelease)).coordinatorRpm;
+    for (const file of [previous, await coordinatorRpm()])
+      copyFileSync(file, host.path(`/root/${basename(file)}`));
+    await dnf(host, 'install', `/root/${basename(previous)}`);
+    const [, command] = /`(dnf .+?)`/.exec(readFileSync(join(checkoutDir, 'CHANGELOG.md'), 'utf8'))!;
+    // The emulated host has no release package, from which dnf would read this.
+    await replayShellBlock(host, `${command} --releasever=8\n`.repeat(2));
+    expect(await host.must('coordinator', '--version')).toBe((await agentPackage()).version);
   });
 
   test('a point from before the upgrade can be restored', async () => {

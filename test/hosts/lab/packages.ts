@@ -59,7 +59,9 @@ export async function arm64Packages(): Promise<{ agentRpm: string; coordinatorDe
 }
 
 /** The packages that an earlier commit builds with its own scripts and dependencies. */
-export async function releasedPackages(commit: string): Promise<AgentPackage & { coordinatorDeb: string }> {
+export async function releasedPackages(
+  commit: string,
+): Promise<AgentPackage & { coordinatorDeb: string; coordinatorRpm: string }> {
   const out = join(cacheDir, `release-${commit}`);
   await withBuildLock(commit, async () => {
     if (existsSync(out)) return;
@@ -73,7 +75,11 @@ export async function releasedPackages(commit: string): Promise<AgentPackage & {
     rmSync(clone, { recursive: true });
   });
   const files = readdirSync(out).map((name) => join(out, name));
-  return { ...find(files), coordinatorDeb: named(files, /^.*\/etcd-coordinator_.*_amd64\.deb$/)[0] };
+  return {
+    ...find(files),
+    coordinatorRpm: named(files, /^.*\/etcd-coordinator-[^/]+\.rpm$/)[0],
+    coordinatorDeb: named(files, /^.*\/etcd-coordinator_.*_amd64\.deb$/)[0],
+  };
 }
 
 /** A package unpacks to about 100 MB. */
