@@ -47,8 +47,8 @@ function keysOf(schema, prefix, isRequired) {
 }
 
 function tableRow({ key, isRequired, schema }, later) {
-  const { default: value, description = '' } = schema;
-  const preset = value === undefined ? (isRequired ? 'required' : '') : `\`${value}\``;
+  const { default: value = '', description = '' } = schema;
+  const preset = String(value) === '' ? (isRequired ? 'required' : '') : `\`${value}\``;
   return `| \`${key}\` | ${preset} | ${valuesOf(schema)} | ${description.replaceAll('|', '\\|')} | ${later} |`;
 }
 

@@ -38,7 +38,7 @@ const bumpRevision = parsedOption(
 );
 export const exactFlag = flagOption(
   '--exact',
-  "restore Patroni's leader key and pause as they were, which can promote a replica",
+  "restore Patroni's keys unchanged, which can promote a replica",
 );
 const moveAside = stringOption(
   '--move-aside <cluster-id>',

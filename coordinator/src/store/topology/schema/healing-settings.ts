@@ -30,7 +30,7 @@ const durations = {
   ],
   quarantine: [
     'quarantineMs',
-    'How long to keep quarantined data. The newest copy and the data from before the last repair are always kept.',
+    'How long to keep the data that a repair quarantined. The newest copy and the data from before the last repair are always kept.',
   ],
 } as const satisfies Record<string, readonly [keyof HealingPolicy, string]>;
 type DurationKey = keyof typeof durations;

@@ -37,7 +37,9 @@ export const webhookSchema = z
       proxyAuthFile: pathSchema.optional().describe('File that contains USER:PASSWORD for the proxy.'),
       delay: durationSchema({ min: delayMs.minValue!, max: delayMs.maxValue!, example: '5m' })
         .default('5m')
-        .describe('How long a problem must last before it is reported. At most 1m applies to a lost quorum.'),
+        .describe(
+          'How long a problem must last before it is reported. At most 1m applies to a lost quorum, a stalled disk and data at risk.',
+        ),
     },
     { error },
   )
