@@ -104,6 +104,13 @@ test.each([
   },
 );
 
+test('a truncated package is blamed on the file, not on the host', async () => {
+  writeFileSync(mock('rejection'), 'E: Could not read meta data from etcd-agent.deb\n');
+  const outcome = await install('debian-arm64', '--package', packageFile('etcd-agent_0.2.0-1_arm64.deb'));
+  expectExit(outcome, 1);
+  expect(errorOf(outcome.stdout).next).toContain('damaged --package file');
+});
+
 function install(system: string, ...words: string[]) {
   const env = { PATH: `${mock('.')}:/usr/bin:/bin` };
   return cluster.coordinator(['install', 'etcd0', '--host', `etcd0=${system}`, '-o', 'json', ...words], {

@@ -276,7 +276,9 @@ async function call(
     exit: 'failed',
     what: `${nodeAddress.name}: ${whatFailed}`,
     where: lastLines(output),
-    ...(packageSignatureAdvice(nodeAddress.name, output) ?? remoteFailureAdvice({ node: nodeAddress.name })),
+    ...(packageSignatureAdvice(nodeAddress.name, output) ??
+      damagedPackageAdvice(output) ??
+      remoteFailureAdvice({ node: nodeAddress.name })),
   });
 }
 
@@ -299,4 +301,10 @@ export function hostFailure({ nodeAddress }: InstallTarget, error: unknown): Fai
 
 function remoteFailureAdvice({ node }: { node: string }): Remedy {
   return { next: `fix the reported error on ${node}, then ${rerunAdvice}` };
+}
+
+/** The upload's checksum has matched, so the operator's file is damaged. These are the messages of apt and rpm. */
+function damagedPackageAdvice(output: string): { next: string } | undefined {
+  if (!/Could not read meta data from|Payload SHA\d+ digest: BAD/.test(output)) return undefined;
+  return { next: `replace the damaged --package file on this host, then ${rerunAdvice}` };
 }
