@@ -283,7 +283,11 @@ test('a database is repaired if etcd has run on a stale top page, although it th
     expect((await servedState(etcd)).keys.size).toBeLessThan(500);
     return { dataDir: etcd.dataDir, state };
   });
+  // etcd reuses the detached pages. If it commits during a read, it needs more of them and overwrites a leaf.
+  const file = readFileSync(databaseOf(dataDir));
+  const remaining = [...state.keys].filter(([, { value }]) => file.includes(atob(value!)));
+  expect(remaining.length).toBeGreaterThan(950);
   const result = await salvage([dataDir]);
   expect(result.grade).toBe('incomplete');
-  expect(result.state).toEqual(state);
+  expect(result.state).toEqual({ ...state, keys: new Map(remaining) });
 });
