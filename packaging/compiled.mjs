@@ -3,7 +3,6 @@ import { createHash } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { build } from 'esbuild';
 import { capture } from '../scripts/setup/child.mjs';
 import { root } from '../scripts/setup/paths.mjs';
 
@@ -38,6 +37,8 @@ export async function compiledFiles(sources, node) {
 }
 
 async function starter() {
+  // This module loads before the dependencies are installed.
+  const { build } = await import('esbuild');
   const result = await build({
     entryPoints: [join(root, 'packaging', 'start.mjs')],
     bundle: true,

@@ -1,5 +1,6 @@
-import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { root } from './paths.mjs';
@@ -15,4 +16,14 @@ it('npm run sim -- --help describes every option', () => {
   const help = execFileSync(process.execPath, [script, '--help'], { encoding: 'utf8' });
   const options = readFileSync(script, 'utf8').match(/\w+(?=: \{ type:)/g);
   expect(options.filter((name) => !help.includes(`--${name} `))).toEqual([]);
+});
+
+it('npm run package starts in a checkout without installed dependencies', ({ onTestFinished }) => {
+  const cwd = mkdtempSync(join(tmpdir(), 'fresh-'));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  const filter = (path) => !path.endsWith('/packaging/out');
+  for (const name of ['package.json', 'packaging', 'scripts'])
+    cpSync(join(root, name), join(cwd, name), { recursive: true, filter });
+  const { stderr } = spawnSync(process.execPath, ['scripts/package.mjs', '--arch', 'none'], { cwd });
+  expect(String(stderr)).toContain('--arch must be');
 });

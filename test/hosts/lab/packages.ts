@@ -70,7 +70,8 @@ export async function releasedPackages(
     await mustRun('git', ['clone', '--quiet', '--shared', '--no-checkout', checkoutDir, clone]);
     await mustRun('git', ['-C', clone, 'checkout', '--quiet', commit]);
     // The build downloads its dependencies, so it needs this machine's registry settings.
-    await promisify(execFile)(process.execPath, ['scripts/package.mjs'], { cwd: clone, timeout: buildMsMax });
+    for (const script of ['scripts/build.mjs', 'scripts/package.mjs'])
+      await promisify(execFile)(process.execPath, [script], { cwd: clone, timeout: buildMsMax });
     renameSync(join(clone, 'packaging', 'out'), out);
     rmSync(clone, { recursive: true });
   });
