@@ -264,7 +264,7 @@ sampledTest(
     await untilHealthy(admins[2]!);
     const status = await cluster.coordinator(['status']);
     expectExit(status, 3);
-    expect(status.stdout).toContain(`${missing.name}: still uses the previous, smaller quota`);
+    expect(status.stdout).toMatch(new RegExp(`^${missing.name}: .*\\[quotaMissed\\]$`, 'm'));
     expect(printedCommands(status)[0]).toEqual(['quota', 'set', String(64 * 1024 ** 2)]);
     // The member with the old quota raises the alarm again while the command runs.
     for (const alarm of await admins[0]!.alarms()) await admins[0]!.disarm(alarm);
