@@ -36,7 +36,7 @@ export async function verifyOnCluster(
       return {
         ...view,
         document: { ...view.document!, until: file.until },
-        table: `${formatPointInTime(file.until)}; the log was replayed onto this snapshot:\n${view.table}`,
+        table: `${formatPointInTime(file.until)}, replayed from this snapshot:\n${view.table}`,
       };
     });
   }
