@@ -66,12 +66,7 @@ export const installableTools = {
 
 export type InstallableTool = keyof typeof installableTools;
 export type TestPrerequisite =
-  | InstallableTool
-  | 'root'
-  | 'cfssl'
-  | 'etcdctl'
-  | `etcd ${EtcdVersion}`
-  | `release ${string}`;
+  InstallableTool | 'root' | 'cfssl' | 'etcdctl' | `etcd ${EtcdVersion}` | `release ${string}`;
 
 export function isInstallable(name: string): name is InstallableTool {
   return Object.hasOwn(installableTools, name);

@@ -21,8 +21,7 @@ import type { SimEtcd } from './etcd-process.js';
 import { checkMemberAdd, checkMemberPromote, checkMemberRemove, type MemberView } from './etcd-rules.js';
 
 export type EtcdResponse<T> =
-  | { readonly kind: 'value'; readonly value: T }
-  | { readonly kind: 'refused'; readonly refusal: EtcdRefusal };
+  { readonly kind: 'value'; readonly value: T } | { readonly kind: 'refused'; readonly refusal: EtcdRefusal };
 
 /** One call, executed by a running server. `response` is called at most once. The client stops waiting at `untilMs`. */
 export type EtcdCallHandler<T> = (

@@ -34,8 +34,7 @@ export interface OperationTestCase {
 
 /** A fault at an action of one host, or after one of the coordinator's steps: a kill, or else a `reset` of its connections. */
 export type OperationFault =
-  | FaultPoint
-  | { readonly victim: 'coordinator'; readonly step: number; readonly reset?: RequestsInFlight };
+  FaultPoint | { readonly victim: 'coordinator'; readonly step: number; readonly reset?: RequestsInFlight };
 
 export interface OperationRunResult extends SimulationResult {
   /** The actions of the target host's agent. */

@@ -258,8 +258,7 @@ export type MemberRecordFacts =
  * client certificate.
  */
 export type AccessFacts =
-  | { readonly kind: 'allowed' }
-  | { readonly kind: 'refused'; readonly user: string; readonly why: string };
+  { readonly kind: 'allowed' } | { readonly kind: 'refused'; readonly user: string; readonly why: string };
 
 export type LocalEtcdState =
   | { readonly kind: 'notAsked' }

@@ -24,8 +24,7 @@ export interface EnvAssignment {
 
 /** An assignment or a comment. `line` is 1-based. */
 export type EnvLine =
-  | EnvAssignment
-  | { readonly kind: 'comment'; readonly text: string; readonly line: number };
+  EnvAssignment | { readonly kind: 'comment'; readonly text: string; readonly line: number };
 
 /** A line that systemd skips or interprets in a surprising way. */
 export interface EnvProblem {

@@ -6,8 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 
 /** `someAvg10` is the percentage of the last 10 s in which at least one task was stalled. */
 export type ResourcePressure =
-  | { readonly kind: 'known'; readonly someAvg10: number }
-  | { readonly kind: 'unknown' };
+  { readonly kind: 'known'; readonly someAvg10: number } | { readonly kind: 'unknown' };
 
 /** Returns `unknown` if the kernel is older than 4.20 or has PSI disabled. Never rejects. */
 export async function readResourcePressure(resource: 'cpu' | 'io'): Promise<ResourcePressure> {

@@ -29,13 +29,7 @@ const reportSeconds = 15;
 
 /** The script's first argument. */
 export type StartScriptCommand =
-  | 'wait'
-  | 'check'
-  | 'check-data'
-  | 'record'
-  | 'fallback'
-  | 'stopping'
-  | 'stopped';
+  'wait' | 'check' | 'check-data' | 'record' | 'fallback' | 'stopping' | 'stopped';
 
 /** The paths that the script uses. An empty path disables the checks that need it. */
 export interface StartScriptPaths {

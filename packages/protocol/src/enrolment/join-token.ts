@@ -29,8 +29,7 @@ export function encodeJoinToken(token: JoinToken): string {
 }
 
 export type TokenParseResult =
-  | { readonly kind: 'ok'; readonly token: JoinToken }
-  | { readonly kind: 'malformed'; readonly why: string };
+  { readonly kind: 'ok'; readonly token: JoinToken } | { readonly kind: 'malformed'; readonly why: string };
 
 /**
  * Decodes a join token, ignoring surrounding whitespace. Error messages never include the input, because it may contain

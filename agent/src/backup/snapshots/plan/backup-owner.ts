@@ -25,8 +25,7 @@ export interface SnapshotAuthor {
 
 /** Only an `own` snapshot is pruned or counts for this node's schedule. All but a `foreign` one can be restored. */
 export type Ownership =
-  | { readonly kind: 'own' | 'uncertain' | 'foreign' }
-  | ({ readonly kind: 'cluster' } & SnapshotAuthor);
+  { readonly kind: 'own' | 'uncertain' | 'foreign' } | ({ readonly kind: 'cluster' } & SnapshotAuthor);
 
 /**
  * A host that was enrolled in another cluster starts over, because its successor inherits its backups.

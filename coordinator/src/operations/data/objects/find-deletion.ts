@@ -18,8 +18,7 @@ export interface ObjectDeletion extends CascadeDeleteSummary {
 
 /** A Namespace or CRD, or the objects of any deletion, whose `name` lists the roots. */
 export type RestoreTarget =
-  | kubernetes.CascadeTarget
-  | { readonly root: string; readonly kind: 'objects'; readonly name: string };
+  kubernetes.CascadeTarget | { readonly root: string; readonly kind: 'objects'; readonly name: string };
 
 const namedRootsCharsMax = 60;
 

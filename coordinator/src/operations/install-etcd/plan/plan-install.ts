@@ -7,8 +7,7 @@ import type { Remedy } from '../../../base/failure.js';
 
 /** Where to install etcd from. Corresponds to `etcd.install` in the topology. */
 export type EtcdInstallSource =
-  | { readonly from: 'package' }
-  | { readonly from: 'file'; readonly file: string; readonly sha256: string };
+  { readonly from: 'package' } | { readonly from: 'file'; readonly file: string; readonly sha256: string };
 
 /**
  * The action to take on one node. `present` means that etcd is already installed. `held` means that installation is

@@ -48,8 +48,7 @@ export interface LostClusterFacts {
 }
 
 export type RebuildFacts =
-  | LostClusterFacts
-  | { readonly kind: 'restoring' | 'rebuilt'; readonly cluster: string };
+  LostClusterFacts | { readonly kind: 'restoring' | 'rebuilt'; readonly cluster: string };
 
 export type RebuildStage = ChangeStage & {
   readonly nodes: readonly string[];

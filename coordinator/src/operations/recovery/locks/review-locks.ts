@@ -26,8 +26,7 @@ export interface LockReview {
 
 /** The snapshot to restore, or the reason why the data cannot be read in advance. */
 export type RestoredData =
-  | { scan(query: SnapshotScanQuery): Promise<SnapshotScan> }
-  | { readonly unreadable: string };
+  { scan(query: SnapshotScanQuery): Promise<SnapshotScan> } | { readonly unreadable: string };
 
 type PatroniOptions = Pick<PatroniFacts, 'exact' | 'rolledBackBefore'>;
 

@@ -10,8 +10,7 @@ import { Failure } from '../../../../base/failure.js';
 
 /** The certificates to revoke. `which` is an application name, or at least the first six digits of a serial number. */
 export type RevokeTarget =
-  | { readonly kind: 'application'; readonly which: string }
-  | { readonly kind: 'operator' };
+  { readonly kind: 'application'; readonly which: string } | { readonly kind: 'operator' };
 
 interface Presented {
   readonly name: string;

@@ -16,9 +16,7 @@ export interface AgentSnapshotRef {
 }
 
 type ParsedArgument =
-  | { readonly kind: 'file' }
-  | { readonly kind: 'bucket'; readonly name: string }
-  | AgentSnapshotRef;
+  { readonly kind: 'file' } | { readonly kind: 'bucket'; readonly name: string } | AgentSnapshotRef;
 
 export const bucketScheme = 's3:';
 
