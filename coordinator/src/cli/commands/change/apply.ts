@@ -71,7 +71,7 @@ export async function applyHandler(
 }
 
 /** Rebuilds a cluster that has lost quorum because node addresses changed. */
-export async function readdress(
+async function readdress(
   context: CommandContext,
   reading: ParsedTopology,
   flags: CliOptions<'apply'>,
