@@ -454,7 +454,7 @@ export class Observer {
   /** Reads the last WAL position, starts the database check, and caches the results for later observations. */
   async checkDisk(spec: MemberSpec, cluster: ServingCluster | undefined): Promise<void> {
     await this.database.run(spec.etcd.dataDir, quickCheckMs);
-    await this.lostWrites.run(spec, await this.log.read(spec), cluster);
+    await this.log.readAndCompare(spec, (end) => this.lostWrites.run(spec, end, cluster));
   }
 
   /** Unlike `checkDisk`, this is safe while etcd runs. */

@@ -42,6 +42,21 @@ it("a stopped member's WAL is compared with the recorded positions", async () =>
   expect(facts('1')).toMatchObject({ behind: true, damaged: true });
 });
 
+it('a result is still valid after a comparison in which a peer timed out', async () => {
+  await check.readAndCompare(node.spec, async () => {
+    node.nowMs += 11_000;
+  });
+  expect(facts('3')).toMatchObject({ behind: false, forMs: 0 });
+});
+
+it('a WAL that changed during a slow comparison must be checked again', async () => {
+  await check.readAndCompare(node.spec, async () => {
+    node.nowMs += 11_000;
+    node.writeData({ entries: ['a', 'b', 'c', 'd', 'e'] });
+  });
+  expect(facts('3')).toEqual({ kind: 'notChecked' });
+});
+
 it('a result is discarded once etcd runs, unless etcd truncated its WAL', async () => {
   for (const discard of [() => check.forget(), () => check.noteRunning(node.spec, 0)]) {
     await check.read(node.spec);

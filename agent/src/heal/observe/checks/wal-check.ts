@@ -2,11 +2,13 @@
  * Detects lost WAL entries by comparing the end of the WAL with the raft positions that the agents previously recorded
  * for this member. The check runs while etcd is stopped, and until it has joined a quorum.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { MemberId } from '@etcd-agent/etcd';
 import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import type { WalTracker } from '../../../member/data/wal-tracker.js';
+import { checkValidMs } from '../../plan/hazards.js';
 import type { DiskCheck } from '../../plan/observed-state.js';
 import type { ObservationHistory } from '../cluster/observation-history.js';
 import type { ClusterObservation } from '../cluster/observe-cluster.js';
@@ -37,6 +39,21 @@ export class WalCheck {
     this.last = { ...end, isCut, atMs: this.host.clock.monotonicMs() };
     this.reached = { end: this.last };
     return this.last;
+  }
+
+  /**
+   * Reads the WAL and passes its end to `compare`. A slow peer can make that outlast the result, so the WAL is then read
+   * again. Otherwise, every check would have expired before etcd could start.
+   */
+  async readAndCompare(spec: MemberSpec, compare: (end: CheckedWalEnd) => Promise<unknown>): Promise<void> {
+    const { clock } = this.host;
+    const end = await this.read(spec);
+    const readMs = clock.monotonicMs();
+    await compare(end);
+    if (clock.monotonicMs() - readMs < checkValidMs / 2) return;
+    const { position, commit } = await this.read(spec);
+    // The comparison does not cover a WAL that has changed meanwhile.
+    if (commit !== end.commit || !isDeepStrictEqual(position, end.position)) this.forget();
   }
 
   /**
