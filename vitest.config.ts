@@ -2,6 +2,7 @@ import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import {
   coreTests,
+  extendedTag,
   type JobProject,
   jobSeconds,
   optInTests,
@@ -33,9 +34,12 @@ const cleanup = { setupFiles: ['test/support/close-workspaces.ts'] };
 /** A last resort: each wait in a test has its own timeout. Tests must also pass while they share the CPU. */
 const timeouts = { testTimeout: 600_000, hookTimeout: 600_000 };
 
-const computing = { ...sharedWorkers, ...timeouts, maxWorkers: 3 };
+const tags = [{ name: extendedTag, description: 'The gate excludes this test; npm run test:all runs it.' }];
+
+const computing = { tags, ...sharedWorkers, ...timeouts, maxWorkers: 3 };
 
 const realProcesses = {
+  tags,
   ...compiledWorkspaces,
   ...sharedWorkers,
   ...cleanup,
@@ -57,6 +61,7 @@ class LongestFirst extends BaseSequencer {
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
+    tags,
     projects: [
       {
         test: { name: 'unit', include: unitTests, exclude: [...suiteExclusions, ...slowTests], ...computing },
@@ -88,6 +93,7 @@ export default defineConfig({
         test: {
           name: 'hosts',
           include: filesOf('hosts'),
+          tags,
           ...compiledWorkspaces,
           globalSetup: ['test/hosts/lab/leftovers.ts'],
           ...timeouts,

@@ -20,16 +20,12 @@ import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { cache, root } from '../scripts/setup/paths.mjs';
 import { findProgram } from '../scripts/setup/system.mjs';
-import { rotatingVariant } from '../test/support/rotation.ts';
 import { expectServedPage } from '../test/support/served-page.ts';
 import { buildPackages } from './build.mjs';
 import { lint, linters } from './check.mjs';
 import { packages } from './packages.mjs';
 import { findSigningKey } from './rpm.mjs';
 import { packers, requireTools } from './tools.mjs';
-
-/** The linters are slow, so each rotation lints one format. */
-const linted = rotatingVariant(['.deb', '.rpm']);
 
 let work;
 let unable;
@@ -116,9 +112,7 @@ describe('built packages', () => {
 
   test('have no linter findings other than waived ones', async ({ skip }) => {
     skip(unable !== undefined, String(unable));
-    const findings = await Promise.all(
-      names.filter((name) => name.endsWith(linted)).map((name) => lint(join(work, 'here', name))),
-    );
+    const findings = await Promise.all(names.map((name) => lint(join(work, 'here', name))));
     // Waivers for the runtime and its licence, which are not there.
     expect(
       findings.flat().filter((line) => !/unused-override (?:old-fsf-address|.*\/bin\/node\])/.test(line)),
@@ -169,36 +163,34 @@ test('arm64 packages declare their architecture, and a signed .rpm verifies only
 });
 
 describe('a malformed package', () => {
-  if (linted === '.deb')
-    test('is flagged by lintian', async ({ skip }) => {
-      skip(unable !== undefined, String(unable));
-      const tree = join(work, 'bad');
-      mkdirSync(join(tree, 'DEBIAN'), { recursive: true });
-      mkdirSync(join(tree, 'usr/bin'), { recursive: true });
-      writeFileSync(join(tree, 'usr/bin/bad'), 'no program\n');
-      chmodSync(join(tree, 'usr/bin/bad'), 0o777);
-      writeFileSync(
-        join(tree, 'DEBIAN/control'),
-        'Package: bad\nVersion: 1\nArchitecture: all\nMaintainer: x <x@y.org>\nDescription: bad\n',
-      );
-      const file = join(work, 'bad_1_all.deb');
-      execFileSync('dpkg-deb', ['--root-owner-group', '--build', tree, file]);
-      expect((await lint(file)).join('\n')).toMatch(/E: bad: no-copyright-file/);
-    });
+  test('is flagged by lintian', async ({ skip }) => {
+    skip(unable !== undefined, String(unable));
+    const tree = join(work, 'bad');
+    mkdirSync(join(tree, 'DEBIAN'), { recursive: true });
+    mkdirSync(join(tree, 'usr/bin'), { recursive: true });
+    writeFileSync(join(tree, 'usr/bin/bad'), 'no program\n');
+    chmodSync(join(tree, 'usr/bin/bad'), 0o777);
+    writeFileSync(
+      join(tree, 'DEBIAN/control'),
+      'Package: bad\nVersion: 1\nArchitecture: all\nMaintainer: x <x@y.org>\nDescription: bad\n',
+    );
+    const file = join(work, 'bad_1_all.deb');
+    execFileSync('dpkg-deb', ['--root-owner-group', '--build', tree, file]);
+    expect((await lint(file)).join('\n')).toMatch(/E: bad: no-copyright-file/);
+  });
 
-  if (linted === '.rpm')
-    test('is flagged by rpmlint', async ({ skip }) => {
-      skip(unable !== undefined, String(unable));
-      const spec = join(work, 'bad.spec');
-      writeFileSync(
-        spec,
-        'Name: bad\nVersion: 1\nRelease: 1\nSummary: bad\nLicense: whatever\nBuildArch: noarch\n%description\nbad\n%install\nmkdir -p %{buildroot}/usr/bin\ntouch %{buildroot}/usr/bin/bad\n%files\n%attr(0777, root, root) /usr/bin/bad\n',
-      );
-      execFileSync('rpmbuild', ['-bb', '--define', `_topdir ${work}/rpmbuild`, spec], { stdio: 'ignore' });
-      expect((await lint(join(work, 'rpmbuild/RPMS/noarch/bad-1-1.noarch.rpm'))).join('\n')).toMatch(
-        /invalid-license/,
-      );
-    });
+  test('is flagged by rpmlint', async ({ skip }) => {
+    skip(unable !== undefined, String(unable));
+    const spec = join(work, 'bad.spec');
+    writeFileSync(
+      spec,
+      'Name: bad\nVersion: 1\nRelease: 1\nSummary: bad\nLicense: whatever\nBuildArch: noarch\n%description\nbad\n%install\nmkdir -p %{buildroot}/usr/bin\ntouch %{buildroot}/usr/bin/bad\n%files\n%attr(0777, root, root) /usr/bin/bad\n',
+    );
+    execFileSync('rpmbuild', ['-bb', '--define', `_topdir ${work}/rpmbuild`, spec], { stdio: 'ignore' });
+    expect((await lint(join(work, 'rpmbuild/RPMS/noarch/bad-1-1.noarch.rpm'))).join('\n')).toMatch(
+      /invalid-license/,
+    );
+  });
 });
 
 /** What packages are made of, without git and without anything that a build has made but dist. */

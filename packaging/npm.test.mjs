@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os';
 import { basename, join, relative } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { root } from '../scripts/setup/paths.mjs';
-import { rotatingVariant } from '../test/support/rotation.ts';
 import { expectServedPage } from '../test/support/served-page.ts';
 import { packNpm } from './npm.mjs';
 
@@ -56,19 +55,17 @@ describe('npm install -g', { timeout: 300_000 }, () => {
     expect(readFileSync(join(files, 'LICENCES.txt'), 'utf8')).toMatch(/^preact \S+ \(MIT\)$/m);
   });
 
-  // This installs the dependencies and compiles everything, so only one rotation in four runs it.
-  if (rotatingVariant([false, true, false, false]))
-    test('builds and installs working commands from a git URL', () => {
-      const repository = join(work, 'repository');
-      const left = ['node_modules', 'dist', 'bundle', '.cache', '.git', 'out', 'npm'];
-      cpSync(root, repository, {
-        recursive: true,
-        filter: (path) => relative(root, path) === '' || !left.includes(basename(path)),
-      });
-      const git = (...args) => execFileSync('git', ['-C', repository, ...args], { stdio: 'pipe' });
-      git('init', '-q');
-      git('add', '-A');
-      git('-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit', '-q', '-m', 'all of it');
-      expectPrograms(installed('git', `git+file://${repository}`));
+  test('builds and installs working commands from a git URL', () => {
+    const repository = join(work, 'repository');
+    const left = ['node_modules', 'dist', 'bundle', '.cache', '.git', 'out', 'npm'];
+    cpSync(root, repository, {
+      recursive: true,
+      filter: (path) => relative(root, path) === '' || !left.includes(basename(path)),
     });
+    const git = (...args) => execFileSync('git', ['-C', repository, ...args], { stdio: 'pipe' });
+    git('init', '-q');
+    git('add', '-A');
+    git('-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit', '-q', '-m', 'all of it');
+    expectPrograms(installed('git', `git+file://${repository}`));
+  });
 });

@@ -54,11 +54,11 @@ async function runQueue(schedule, { options, store, jobs, pending }) {
   });
   for (const line of reused) console.log(line);
   const names = jobs.map((job) => store.nameOf(job));
-  const unproven = await schedule.checkClaimCoverage(jobs, testsOf(names), store);
+  const untested = await schedule.checkCommandCoverage(jobs, store);
   const failed = results.filter(({ code }) => code !== 0);
   const failedChecks = failed.filter(({ job }) => job.id === 'lint').map(({ job }) => job.id);
   const codes = failed.filter(({ job }) => job.id !== 'lint').map(({ code }) => code);
-  const code = conclude(names, codes, { missing, unproven, failedChecks, startedMs });
+  const code = conclude(names, codes, { missing, untested, failedChecks, startedMs });
   if (jobs.some((job) => store.passOf(job) === undefined))
     console.log(`To run the jobs that have not passed: ${continueCommand}`);
   return code;

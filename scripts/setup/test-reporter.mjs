@@ -18,6 +18,9 @@ export default class extends DefaultReporter {
     const { state, errors = [], note } = test.result();
     // The JSON report includes a test's metadata, but not the argument of `context.skip`.
     if (note !== undefined) test.meta().skipReason = note;
+    // Vitest reports a test that the tag filter excludes as skipped.
+    if (test.tags.some((tag) => this.ctx.config.tagsFilter?.includes(`!${tag}`)))
+      test.meta().isExcluded = true;
     const path = relative(root, test.module.moduleId);
     const name = test.fullName.replaceAll(' > ', ' ');
     const { duration = 0 } = test.diagnostic() ?? {};

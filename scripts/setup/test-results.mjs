@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { relative } from 'node:path';
 import { root } from './paths.mjs';
 
-/** @typedef {{ file: string, title: string, status: 'passed' | 'failed' | 'skipped', skipReason?: string }} TestResult */
+/** @typedef {{ file: string, title: string, status: 'passed' | 'failed' | 'skipped' | 'excluded', skipReason?: string }} TestResult */
 
 /**
  * @param {string} file
@@ -24,17 +24,26 @@ export function countResults(file) {
     assertionResults.map(({ fullName, title, status, meta }) => ({
       file: relative(root, name),
       title: fullName,
-      status: ['passed', 'failed'].includes(status) ? status : 'skipped',
+      status: statusOf(status, meta),
       skipReason: meta?.skipReason ?? /^not run here: (.*)/.exec(title)?.[1],
     })),
   );
   return {
     passed: results.numPassedTests,
     failed: failures.length,
-    skipped: results.numPendingTests + results.numTodoTests,
+    skipped:
+      results.numPendingTests +
+      results.numTodoTests -
+      tests.filter(({ status }) => status === 'excluded').length,
     failures,
     tests,
   };
+}
+
+/** @param {string} status @param {{ isExcluded?: boolean }} [meta] @returns {TestResult['status']} */
+function statusOf(status, meta) {
+  if (['passed', 'failed'].includes(status)) return status;
+  return meta?.isExcluded ? 'excluded' : 'skipped';
 }
 
 /**

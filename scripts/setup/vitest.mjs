@@ -28,7 +28,7 @@ export function runVitest(name, args, env, { beside = false } = {}) {
  * @param {(number | null)[]} codes of their vitests
  * @param {object} more
  * @param {string[]} [more.missing] sentences on what the setup could not install
- * @param {string[]} [more.unproven] sentences on the required claims and commands that no test proved
+ * @param {string[]} [more.untested] sentences on the commands that no test ran
  * @param {string[]} [more.failedChecks]
  * @param {number} [more.startedMs]
  * @param {boolean} [more.isFiltered] the user selected the tests, so others were skipped on purpose
@@ -37,7 +37,7 @@ export function runVitest(name, args, env, { beside = false } = {}) {
 export function conclude(names, codes, more = {}) {
   const {
     missing = [],
-    unproven = [],
+    untested = [],
     failedChecks = [],
     startedMs,
     isFiltered = false,
@@ -46,16 +46,18 @@ export function conclude(names, codes, more = {}) {
   const code = codes.find((each) => each !== 0) ?? 0;
   const counts = countRuns(names);
   const skips = [...missing, ...describeSkips(counts.tests, isFiltered)];
-  const gaps = [...skips, ...unproven];
+  const gaps = [...skips, ...untested];
   if (isFiltered && skips.length === 0 && counts.passed + counts.failed === 0)
     gaps.push('no test matches the filter');
-  // Without a skip to explain it, an unproven claim is a failure on any machine.
+  // Without a skip to explain it, an untested command is a failure on any machine.
   const failsOnGaps = gaps.length > 0 && (isStrict || skips.length === 0);
   console.log('');
   for (const gap of gaps) console.log(`${failsOnGaps ? 'failed: ' : ''}not covered: ${gap}`);
   for (const name of failedChecks) console.log(`failed: ${name} (see its output above, or run npm run lint)`);
   if (code !== 0 && counts.failed === 0)
     console.log(`failed: Vitest exited with code ${code}; see its output above`);
+  const excluded = counts.tests.filter(({ status }) => status === 'excluded').length;
+  if (excluded > 0) console.log(`tests excluded by their tag: ${excluded}; npm run test:all runs them`);
   if (startedMs !== undefined) {
     const seconds = Math.round((performance.now() - startedMs) / 1000);
     console.log(`total time: ${Math.floor(seconds / 60)} min ${seconds % 60} s`);

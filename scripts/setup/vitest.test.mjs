@@ -4,18 +4,21 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, expect, it, vi } from 'vitest';
 import { root } from './paths.mjs';
-import { argsOf, conclude } from './vitest.mjs';
+import { argsOf, conclude, testsOf } from './vitest.mjs';
 
 const samples = {
   'declared.test.mjs': "test.skip('not run here: no S3 server'); test.skip('uploads');",
   'dynamic.test.mjs': "test('fills a disk', ({ skip }) => skip('cannot mount'));",
   'silent.test.mjs': "test.skip('forgotten'); test('passes', () => {});",
+  'tagged.test.mjs':
+    "describe('group', { tags: 'extended' }, () => test('inherits', () => {})); test('long', { tags: 'extended' }, () => {});",
+  'vitest.config.mjs': "export default { test: { tags: [{ name: 'extended' }] } };",
 };
 
 beforeAll(() => {
   const cwd = mkdtempSync(join(tmpdir(), 'skips-'));
   for (const [name, text] of Object.entries(samples)) writeFileSync(join(cwd, name), text);
-  const args = argsOf('sample', ['--globals', '--no-isolate', '--maxWorkers=1']);
+  const args = argsOf('sample', ['--globals', '--no-isolate', '--maxWorkers=1', '--tagsFilter=!extended']);
   execFileSync(join(root, 'node_modules/.bin/vitest'), args, { cwd, stdio: 'pipe' });
   return () => rmSync(cwd, { recursive: true });
 });
@@ -43,6 +46,11 @@ it.each([
   });
 });
 
+it('a test that the tag filter excludes is not a skipped test', () => {
+  const excluded = testsOf(['sample']).filter(({ status }) => status === 'excluded');
+  expect(excluded.map(({ title }) => title)).toEqual(['group inherits', 'long']);
+});
+
 it('a filtered run names only the skips that have a reason', () => {
   expect(outcome('true', ['sample'], { isFiltered: true }).gaps).toEqual(['cannot mount', 'no S3 server']);
 });
@@ -59,7 +67,7 @@ it('a missing etcd version fails only in CI', () => {
   expect(outcome('false', [], { missing: ['etcd 3.7'] }).code).toBe(0);
 });
 
-it('an unproven claim fails on any machine, unless a skip explains it', () => {
-  expect(outcome(undefined, [], { unproven: ['a claim'] }).code).toBe(1);
-  expect(outcome(undefined, ['sample'], { unproven: ['a claim'] }).code).toBe(0);
+it('an untested command fails on any machine, unless a skip explains it', () => {
+  expect(outcome(undefined, [], { untested: ['defrag'] }).code).toBe(1);
+  expect(outcome(undefined, ['sample'], { untested: ['defrag'] }).code).toBe(0);
 });

@@ -8,7 +8,7 @@ import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { AdoptionFixture, adoptedTopologyFile } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
-import { etcdctl, selectedSlowCase } from './layouts/layout.js';
+import { etcdctl } from './layouts/layout.js';
 import { acceptedAsPeer } from './layouts/peer-access.js';
 import { runbookLayout } from './layouts/runbook.js';
 import * as scenario from './layouts/scenario.js';
@@ -56,14 +56,13 @@ function adoptWithoutCaKey(lab: Lab): void {
     expectKept();
   });
 
-  if (selectedSlowCase === 'revocation')
-    test('a new client certificate works next to the previous ones, and can be revoked', async () => {
-      const client = { ...adoption.cluster.application, tls: await adoption.issue('leaked') };
-      expect(splitCertificates(readFileSync(client.tls.cacert, 'utf8'))).toHaveLength(2);
-      expect((await etcdctl(client, 'endpoint', 'health')).code).toBe(0);
-      await adoption.expect(0, 'certs', 'revoke', 'leaked', '--yes');
-      expect((await etcdctl(client, '--command-timeout=3s', 'get', 'a')).code).not.toBe(0);
-    });
+  test('a new client certificate works next to the previous ones, and can be revoked', async () => {
+    const client = { ...adoption.cluster.application, tls: await adoption.issue('leaked') };
+    expect(splitCertificates(readFileSync(client.tls.cacert, 'utf8'))).toHaveLength(2);
+    expect((await etcdctl(client, 'endpoint', 'health')).code).toBe(0);
+    await adoption.expect(0, 'certs', 'revoke', 'leaked', '--yes');
+    expect((await etcdctl(client, '--command-timeout=3s', 'get', 'a')).code).not.toBe(0);
+  });
 
   test('replacing the adopted certificates and CAs fails while an agent is down, and resumes after an interruption', async () => {
     const previous = adoption.cluster.application;
@@ -110,8 +109,7 @@ function adoptWithoutCaKey(lab: Lab): void {
     await expectRefused(['pki', 'adopted'], { trustPeerCa: true });
   });
 
-  if (selectedSlowCase === 'caRotation')
-    test('the CAs that replaced the original ones can be rotated', async () => {
-      await adoption.expect(0, 'certs', 'rotate-ca', '--yes');
-    });
+  test('the CAs that replaced the original ones can be rotated', async () => {
+    await adoption.expect(0, 'certs', 'rotate-ca', '--yes');
+  });
 }

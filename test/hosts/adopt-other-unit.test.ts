@@ -9,7 +9,7 @@ import { runDir } from './lab/paths.js';
 import { adoptOptions, inspectAndInit, installAgents, withoutAgent } from './layouts/agents.js';
 import { hostConfigFootprint } from './layouts/footprint.js';
 import { kubesprayLayout } from './layouts/kubespray.js';
-import { endpointsHealthy, selectedSlowCase, type UnmanagedCluster } from './layouts/layout.js';
+import { endpointsHealthy, type UnmanagedCluster } from './layouts/layout.js';
 import { WriterProcess } from './layouts/writer.js';
 
 await hostSuite(withoutAgent, adoptOtherUnit);
@@ -92,21 +92,20 @@ function adoptOtherUnit(lab: Lab): void {
     ).toEqual([]);
   });
 
-  if (selectedSlowCase === 'undoFromExport')
-    test('after a rolling restart, the adopt undo command restores the original files of all nodes, even from an outdated state export', async () => {
-      const passphrase = ['--passphrase-file', join(runDir, 'passphrase')];
-      writeFileSync(passphrase[1]!, 'correct horse battery staple');
-      await coordinator(0, 'state', 'export', 'state.sealed', ...passphrase);
-      await coordinator(0, 'restart', '--yes');
-      expect((await adopt(6, 'undo', 'etcd3')).stderr).toContain('remove BindsTo=etcd.service');
-      await lab.onAll((host) => host.must('systemctl', 'stop', 'lab-bound'));
-      await adopt(0, 'undo', 'etcd3');
-      rmSync(lab.stateDir, { recursive: true });
-      await coordinator(0, 'state', 'import', 'state.sealed', ...passphrase);
-      await adopt(0, 'undo');
-      expect(await files()).toEqual(original);
-      await adopt(0, 'take');
-    });
+  test('after a rolling restart, the adopt undo command restores the original files of all nodes, even from an outdated state export', async () => {
+    const passphrase = ['--passphrase-file', join(runDir, 'passphrase')];
+    writeFileSync(passphrase[1]!, 'correct horse battery staple');
+    await coordinator(0, 'state', 'export', 'state.sealed', ...passphrase);
+    await coordinator(0, 'restart', '--yes');
+    expect((await adopt(6, 'undo', 'etcd3')).stderr).toContain('remove BindsTo=etcd.service');
+    await lab.onAll((host) => host.must('systemctl', 'stop', 'lab-bound'));
+    await adopt(0, 'undo', 'etcd3');
+    rmSync(lab.stateDir, { recursive: true });
+    await coordinator(0, 'state', 'import', 'state.sealed', ...passphrase);
+    await adopt(0, 'undo');
+    expect(await files()).toEqual(original);
+    await adopt(0, 'take');
+  });
 
   test('after the adoption is finished, the old unit is masked', async () => {
     await coordinator(0, 'adopt', 'finish', '--yes');
@@ -117,11 +116,10 @@ function adoptOtherUnit(lab: Lab): void {
     await writer.verify();
   });
 
-  if (selectedSlowCase === 'separateWal')
-    test('a replaced member keeps its WAL on the separate disk', async () => {
-      await coordinator(0, 'bootstrap', '--yes');
-      await coordinator(0, 'member', 'replace', 'etcd2', '--yes');
-      expect(await second.must('readlink', '/var/lib/etcd/member/wal')).toMatch(/^\/mnt\/wal\/etcd-wal-/);
-      await writer.verify();
-    });
+  test('a replaced member keeps its WAL on the separate disk', async () => {
+    await coordinator(0, 'bootstrap', '--yes');
+    await coordinator(0, 'member', 'replace', 'etcd2', '--yes');
+    expect(await second.must('readlink', '/var/lib/etcd/member/wal')).toMatch(/^\/mnt\/wal\/etcd-wal-/);
+    await writer.verify();
+  });
 }

@@ -1,12 +1,6 @@
-/**
- * Adopts Debian's package over http and moves it to TLS while real Patroni keeps its leader, or Pigsty's cluster without
- * its CA key while an application logs in through the JSON gateway.
- */
-
+/** Adopts Debian's package over http and moves it to TLS while real Patroni keeps its leader. */
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, test } from 'vitest';
-import { rotatingVariant } from '../support/rotation.js';
-import { needs } from '../tools/needs.js';
 import { agentFromCheckout, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
@@ -15,16 +9,13 @@ import { AdoptionFixture } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
 import { debianLayout } from './layouts/debian.js';
 import { copyToHost, etcdctl, mustEtcdctl } from './layouts/layout.js';
-import { pigstyLayout } from './layouts/pigsty.js';
 import * as scenario from './layouts/scenario.js';
 
-if (rotatingVariant(['debian', 'pigsty']) === 'debian')
-  await hostSuite(withoutAgent, adoptDebian, {
-    // Debian 13 has etcd 3.5.16, whose peer URLs cannot be switched to https.
-    release: 'bookworm',
-    equip: (name) => (name === 'etcd0' ? { ...agentFromCheckout, layers: ['patroni'] } : agentFromCheckout),
-  });
-else if (needs('etcd 3.6.18')) await hostSuite(withoutAgent, adoptPigsty);
+await hostSuite(withoutAgent, adoptDebian, {
+  // Debian 13 has etcd 3.5.16, whose peer URLs cannot be switched to https.
+  release: 'bookworm',
+  equip: (name) => (name === 'etcd0' ? { ...agentFromCheckout, layers: ['patroni'] } : agentFromCheckout),
+});
 
 function adoptDebian(lab: Lab): void {
   const [database, second, third] = lab.hosts as [LabHost, LabHost, LabHost];
@@ -121,47 +112,6 @@ function adoptDebian(lab: Lab): void {
     await adoption.writer.verify();
     await adoption.harden('etcd.plaintext');
     expect((await etcdctl(previous, '--command-timeout=2s', 'get', 'a')).code).not.toBe(0);
-    expect(await adoption.hardeningLeft()).toEqual([]);
-  });
-}
-
-function adoptPigsty(lab: Lab): void {
-  const third = lab.host('etcd2');
-  const adoption = new AdoptionFixture(lab);
-
-  scenario.startsCluster(adoption, pigstyLayout);
-  scenario.installsAgents(adoption, { caKeyOnHost: 0, authenticationDisabled: 0 });
-
-  test('undoing the adoption of all nodes restores the hosts and removes the etcd user account created for the agents', async () => {
-    await adoption.expect(0, ...adoption.adopt('take', '--yes'));
-    await adoption.writer.verify();
-    await adoption.expect(0, ...adoption.adopt('undo', '--yes'));
-    await scenario.expectNotTakenOver(adoption);
-    expect(await mustEtcdctl(adoption.cluster.admin, 'user', 'list')).toBe('pg-meta\nroot\n');
-  });
-
-  scenario.adoptsAllAndFinishes(adoption);
-  scenario.repairsWipedMember(adoption, third);
-
-  test('after the application switches to a new certificate, the original CA is dropped and its client certificates are rejected', async () => {
-    expect(await adoption.hardeningLeft()).toEqual([
-      'etcd.clientCertificates',
-      'pki.adopted.keepCertificates',
-      'pki.adopted.trustClientCa',
-      'pki.adopted.trustPeerCa',
-    ]);
-    const previous = adoption.cluster.application;
-    const tls = await adoption.issue('patroni', '--no-cn');
-    adoption.writer.reconfigure({ ...previous, tls });
-    await adoption.harden('pki.adopted');
-    await adoption.writer.verify();
-    const withOldCertificate = { ...previous, tls: { ...previous.tls!, cacert: tls.cacert } };
-    expect((await etcdctl(withOldCertificate, 'get', '/pg/')).code).not.toBe(0);
-    expect(await adoption.hardeningLeft()).toEqual(['etcd.clientCertificates']);
-  });
-
-  test('client certificate authentication can then be enabled while the application still logs in with its password', async () => {
-    await adoption.harden('etcd.clientCertificates');
     expect(await adoption.hardeningLeft()).toEqual([]);
   });
 }

@@ -11,7 +11,6 @@ import { checkoutDir } from './lab/paths.js';
 import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
 import { AdoptionFixture } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
-import { selectedSlowCase } from './layouts/layout.js';
 import { acceptedAsPeer } from './layouts/peer-access.js';
 import { runbookLayout } from './layouts/runbook.js';
 import * as scenario from './layouts/scenario.js';
@@ -40,7 +39,7 @@ function adoptRunbook(lab: Lab): void {
   const plaintextPut = (host: LabHost) =>
     host.run('env', 'ETCDCTL_API=3', 'etcdctl', '--endpoints=http://localhost:2379', 'put', 'local', '1');
 
-  scenario.startsCluster(adoption, runbookLayout);
+  scenario.startsCluster(adoption, () => runbookLayout(lab, 'rsa'));
   describe('the commands of docs/guides/adopt.md', () => {
     scenario.installsAgents(
       adoption,
@@ -62,9 +61,9 @@ function adoptRunbook(lab: Lab): void {
     scenario.repairsWipedMember(adoption, third);
   });
 
-  if (selectedSlowCase !== 'hardenAndUpgrade') return;
-
-  test('one apply command gives each adopted node its own key, separates the peer CA and closes the plaintext port', async () => {
+  test('one apply command gives each adopted node its own key, separates the peer CA and closes the plaintext port', {
+    tags: 'extended',
+  }, async () => {
     expect(await adoption.hardeningLeft()).toEqual([
       'caKeyOnHost',
       'etcd.plaintext',
@@ -83,7 +82,7 @@ function adoptRunbook(lab: Lab): void {
     await scenario.deleteCaKeys(adoption, '/etc/etcd/etcd-root-ca-key.pem', ['v2Api']);
   });
 
-  test('etcd is upgraded from the distribution to a release archive', async () => {
+  test('etcd is upgraded from the distribution to a release archive', { tags: 'extended' }, async () => {
     const { file, sha256 } = etcdArchive(adoption.operator.dir, '3.4.23');
     await adoption.apply((topology) =>
       topology.setIn(['etcd', 'install'], { from: 'file', file: basename(file), sha256 }),

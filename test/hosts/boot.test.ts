@@ -4,7 +4,6 @@ import { cpSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { releasedPrograms } from '../support/releases.js';
-import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
 import { ClientApplication } from './lab/application.js';
 import { pollUntil, pollUntilMatches } from './lab/commands.js';
@@ -34,7 +33,6 @@ const dropIn = `${units}/etcd.service.d/zz-etcd-agent.conf`;
 await hostSuite(() => {}, defineTests, { equip: () => agentFromPackage });
 
 function defineTests(lab: Lab): void {
-  const sampledTest = testSampler(3);
   const etcd0 = lab.host('etcd0');
   const etcd1 = lab.host('etcd1');
   const etcd2 = lab.host('etcd2');
@@ -142,20 +140,19 @@ function defineTests(lab: Lab): void {
       await etcd1.sh(`cp -a /root/newest/. ${dataDir}/member/wal; systemctl start etcd`);
     });
 
-    sampledTest(
-      'a later drop-in that clears ExecStartPre= does not disable the checks for a rolled-back or missing WAL',
-      async () => {
-        const dropIn = '/etc/systemd/system/etcd.service.d/zzz-site.conf';
-        etcd1.write(dropIn, '[Service]\nExecStartPre=\nExecStartPre=/bin/true\n');
-        await etcd1.sh('systemctl daemon-reload; systemctl restart etcd; systemctl is-active etcd');
-        await stopAndRollBack(etcd1);
-        await expectStartFails(etcd1, 'has changed since etcd last ran', 'systemctl start etcd-agent');
-        await etcd1.sh(`cp -a /root/newest/. ${dataDir}/member/wal; mv ${dataDir}/member /root/member`);
-        await expectStartFails(etcd1, 'there is no write-ahead log', 'data volume');
-        await etcd1.sh(`mv /root/member ${dataDir}; systemctl start etcd; systemctl is-active etcd`);
-        await etcd1.sh(`rm ${dropIn}; systemctl daemon-reload`);
-      },
-    );
+    test('a later drop-in that clears ExecStartPre= does not disable the checks for a rolled-back or missing WAL', {
+      tags: 'extended',
+    }, async () => {
+      const dropIn = '/etc/systemd/system/etcd.service.d/zzz-site.conf';
+      etcd1.write(dropIn, '[Service]\nExecStartPre=\nExecStartPre=/bin/true\n');
+      await etcd1.sh('systemctl daemon-reload; systemctl restart etcd; systemctl is-active etcd');
+      await stopAndRollBack(etcd1);
+      await expectStartFails(etcd1, 'has changed since etcd last ran', 'systemctl start etcd-agent');
+      await etcd1.sh(`cp -a /root/newest/. ${dataDir}/member/wal; mv ${dataDir}/member /root/member`);
+      await expectStartFails(etcd1, 'there is no write-ahead log', 'data volume');
+      await etcd1.sh(`mv /root/member ${dataDir}; systemctl start etcd; systemctl is-active etcd`);
+      await etcd1.sh(`rm ${dropIn}; systemctl daemon-reload`);
+    });
   });
 
   test('a start on a WAL that lacks its last record is refused, and the member is replaced', async () => {
@@ -256,29 +253,28 @@ function defineTests(lab: Lab): void {
     await expectIntact();
   });
 
-  sampledTest(
-    'after the agent is uninstalled, etcd waits for a late mount and retries until its address exists',
-    async () => {
-      await etcd2.sh(`dpkg -r etcd-agent; systemctl stop etcd; mv ${dataDir} /srv/volume; mkdir ${dataDir}`);
-      etcd2.write(
-        '/etc/fstab',
-        `/srv/volume ${dataDir} none bind,nofail,x-systemd.requires=late.service 0 0\n`,
-      );
-      etcd2.write(
-        `${units}/late.service`,
-        '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sleep 3\n',
-      );
-      await etcd2.powerCut();
-      await removeAddress(etcd2.name);
-      await etcd2.boot();
-      await pollUntil('etcd has exceeded the usual start limit', 90_000, async () => {
-        const restarts = await unitProperty(etcd2, 'etcd', 'NRestarts');
-        return Number(restarts) > 3 ? { value: restarts } : { notYet: restarts };
-      });
-      await addAddress(etcd2.name);
-      await application.waitForWrite(etcd2);
-      expect(await etcd2.must('journalctl', '-b', '-u', 'etcd', '-t', 'sh')).not.toContain('refusing');
-      expect(await application.missingOn(etcd2)).toEqual([]);
-    },
-  );
+  test('after the agent is uninstalled, etcd waits for a late mount and retries until its address exists', {
+    tags: 'extended',
+  }, async () => {
+    await etcd2.sh(`dpkg -r etcd-agent; systemctl stop etcd; mv ${dataDir} /srv/volume; mkdir ${dataDir}`);
+    etcd2.write(
+      '/etc/fstab',
+      `/srv/volume ${dataDir} none bind,nofail,x-systemd.requires=late.service 0 0\n`,
+    );
+    etcd2.write(
+      `${units}/late.service`,
+      '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sleep 3\n',
+    );
+    await etcd2.powerCut();
+    await removeAddress(etcd2.name);
+    await etcd2.boot();
+    await pollUntil('etcd has exceeded the usual start limit', 90_000, async () => {
+      const restarts = await unitProperty(etcd2, 'etcd', 'NRestarts');
+      return Number(restarts) > 3 ? { value: restarts } : { notYet: restarts };
+    });
+    await addAddress(etcd2.name);
+    await application.waitForWrite(etcd2);
+    expect(await etcd2.must('journalctl', '-b', '-u', 'etcd', '-t', 'sh')).not.toContain('refusing');
+    expect(await application.missingOn(etcd2)).toEqual([]);
+  });
 }

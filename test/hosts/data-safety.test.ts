@@ -9,7 +9,6 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { isPlanted } from '../support/foreign-files.js';
 import { listDirectory } from '../support/list-directory.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { sleep } from '../support/wait.js';
 import { fastHealing } from '../worlds/hosts/hosts-world.js';
 import { ClientApplication } from './lab/application.js';
@@ -32,11 +31,6 @@ import { expectRefused, unitProperty } from './lab/services.js';
 const dataDir = '/var/lib/etcd/default.etcd';
 const confirmed = ['--yes', '--confirm', 'etcd-cluster'];
 const partMsMax = 120_000;
-
-/** The case that runs in addition to the interrupted restore. Each runs once per Debian release. */
-const variant = rotatingVariant([false, false, true, true])
-  ? rotatingVariant(['recover', 'hostOff', 'defrag'])
-  : 'none';
 
 await hostSuite(installEtcdctl, defineTests, { equip: () => agentFromPackage });
 
@@ -76,41 +70,39 @@ function defineTests(lab: Lab): void {
 
   beforeAll(() => createCluster(lab, fastHealing));
 
-  if (variant === 'defrag')
-    test('etcd cannot start during an offline defragmentation, the member recovers from a power cut in it, and the database keeps its owner', async () => {
-      const tool = await etcd1.must('sh', '-c', 'command -v etcdutl || command -v etcdctl');
-      const pauseFile = '/run/hold-defrag';
-      const big = Array.from({ length: 17 }, (_, at) => `big/${at}`);
-      const credentials =
-        '--cacert=etcd-root-ca.pem --cert=etcd.pem --key=etcd-key.pem --command-timeout=60s';
-      const put = `ETCDCTL_API=3 etcdctl --endpoints=https://${etcd0.address}:2379 ${credentials} put`;
-      const fill = `for key; do yes | head -c 1048576 | ${put} $key || exit; done`;
-      await etcd0.must('env', '-C', '/etc/etcd', 'sh', '-c', fill, 'sh', ...big);
-      await etcd1.must('mv', tool, `${tool}.real`);
-      const wait = `while [ "$1" = defrag ] && [ -e ${pauseFile} ]; do touch "\${2#--data-dir=}/held"; sleep 0.1; done`;
-      etcd1.write(tool, `#!/bin/sh\n${wait}\nexec ${tool}.real "$@"\n`);
-      await etcd1.must('sh', '-c', `chmod 755 ${tool} && touch ${pauseFile} && sync`);
+  test('etcd cannot start during an offline defragmentation, the member recovers from a power cut in it, and the database keeps its owner', async () => {
+    const tool = await etcd1.must('sh', '-c', 'command -v etcdutl || command -v etcdctl');
+    const pauseFile = '/run/hold-defrag';
+    const big = Array.from({ length: 17 }, (_, at) => `big/${at}`);
+    const credentials = '--cacert=etcd-root-ca.pem --cert=etcd.pem --key=etcd-key.pem --command-timeout=60s';
+    const put = `ETCDCTL_API=3 etcdctl --endpoints=https://${etcd0.address}:2379 ${credentials} put`;
+    const fill = `for key; do yes | head -c 1048576 | ${put} $key || exit; done`;
+    await etcd0.must('env', '-C', '/etc/etcd', 'sh', '-c', fill, 'sh', ...big);
+    await etcd1.must('mv', tool, `${tool}.real`);
+    const wait = `while [ "$1" = defrag ] && [ -e ${pauseFile} ]; do touch "\${2#--data-dir=}/held"; sleep 0.1; done`;
+    etcd1.write(tool, `#!/bin/sh\n${wait}\nexec ${tool}.real "$@"\n`);
+    await etcd1.must('sh', '-c', `chmod 755 ${tool} && touch ${pauseFile} && sync`);
 
-      // While a unit with BindsTo= is running, the member is defragmented online.
-      await etcd1.must('systemctl', 'stop', 'lab-bound.service');
-      const interrupted = lab.coordinator(['defrag', etcd1.name]);
-      const pausedMarker = `${dataDir}/member/defrag.tmp/held`;
-      await pollUntil('the tool runs', partMsMax, async () =>
-        (await etcd1.run('test', '-e', pausedMarker)).code === 0 ? { value: undefined } : { notYet: 'no' },
-      );
-      expect(await etcd1.must('stat', '-c', '%U', pausedMarker)).toBe('etcd');
-      await etcd1.run('systemctl', 'start', 'etcd');
-      expect(await unitProperty(etcd1, 'etcd', 'MainPID')).toBe('0');
-      await reboot([etcd1]);
-      await interrupted;
-      await waitForHealthyCluster(lab);
+    // While a unit with BindsTo= is running, the member is defragmented online.
+    await etcd1.must('systemctl', 'stop', 'lab-bound.service');
+    const interrupted = lab.coordinator(['defrag', etcd1.name]);
+    const pausedMarker = `${dataDir}/member/defrag.tmp/held`;
+    await pollUntil('the tool runs', partMsMax, async () =>
+      (await etcd1.run('test', '-e', pausedMarker)).code === 0 ? { value: undefined } : { notYet: 'no' },
+    );
+    expect(await etcd1.must('stat', '-c', '%U', pausedMarker)).toBe('etcd');
+    await etcd1.run('systemctl', 'start', 'etcd');
+    expect(await unitProperty(etcd1, 'etcd', 'MainPID')).toBe('0');
+    await reboot([etcd1]);
+    await interrupted;
+    await waitForHealthyCluster(lab);
 
-      expect((await lab.expect(0, 'defrag', etcd1.name)).stdout).toContain('offline');
-      expect(await etcd1.must('stat', '-c', '%a %U:%G', `${dataDir}/member/snap/db`)).toBe('600 etcd:etcd');
-      expect(await etcd1.must('ls', `${dataDir}/member`)).toBe('snap\nwal');
-      expect(await etcdctl(etcd1, 'del', 'big/', '--prefix')).toBe(String(big.length));
-      await etcd1.must('mv', `${tool}.real`, tool);
-    });
+    expect((await lab.expect(0, 'defrag', etcd1.name)).stdout).toContain('offline');
+    expect(await etcd1.must('stat', '-c', '%a %U:%G', `${dataDir}/member/snap/db`)).toBe('600 etcd:etcd');
+    expect(await etcd1.must('ls', `${dataDir}/member`)).toBe('snap\nwal');
+    expect(await etcdctl(etcd1, 'del', 'big/', '--prefix')).toBe(String(big.length));
+    await etcd1.must('mv', `${tool}.real`, tool);
+  });
 
   describe('restore', () => {
     test('resumes after a power cut on one host', async () => {
@@ -137,90 +129,88 @@ function defineTests(lab: Lab): void {
       expect(await keys()).toBe('app/a kept');
     });
 
-    if (variant === 'hostOff')
-      test('a host that was off during the restore does not serve its old data, and rejoins after --resume', async () => {
-        await etcd2.powerCut();
-        await lab.expect(3, 'restore', file, '--without', 'etcd2', ...confirmed);
-        await etcdctl(etcd0, 'put', 'app/z', 'of the new cluster');
-        const atMs = Date.now();
-        await etcd2.boot();
-        await waitForEvent(etcd2, atMs, /waiting for the coordinator/);
-        expect((await lab.expect(0, 'explain', 'etcd2')).stdout).toContain('waiting for the coordinator');
-        // Long enough for any start in progress to take effect.
-        await sleep(3_000);
-        expect(await unitProperty(etcd2, 'etcd', 'UnitFileState')).toBe('enabled');
-        expect(
-          await unitProperty(etcd2, 'etcd', 'ExecMainStartTimestampMonotonic'),
-          'started since the boot',
-        ).toBe('0');
-        await expectRefused(etcd2);
-        await lab.expect(0, 'restore', '--resume');
-        await waitForEvent(etcd2, atMs, /finishRepair/);
-        await waitForHealthyCluster(lab);
-        expect(await keys()).toBe('app/a kept app/z of the new cluster');
-        const repairs = eventsSince(lab, atMs).filter(
-          ({ node, rule }) => node === 'etcd2' && rule === 'rejoinFormer',
-        );
-        expect(repairs.length).toBeGreaterThan(0);
-      });
+    test('a host that was off during the restore does not serve its old data, and rejoins after --resume', async () => {
+      await etcd2.powerCut();
+      await lab.expect(3, 'restore', file, '--without', 'etcd2', ...confirmed);
+      await etcdctl(etcd0, 'put', 'app/z', 'of the new cluster');
+      const atMs = Date.now();
+      await etcd2.boot();
+      await waitForEvent(etcd2, atMs, /waiting for the coordinator/);
+      expect((await lab.expect(0, 'explain', 'etcd2')).stdout).toContain('waiting for the coordinator');
+      // Long enough for any start in progress to take effect.
+      await sleep(3_000);
+      expect(await unitProperty(etcd2, 'etcd', 'UnitFileState')).toBe('enabled');
+      expect(
+        await unitProperty(etcd2, 'etcd', 'ExecMainStartTimestampMonotonic'),
+        'started since the boot',
+      ).toBe('0');
+      await expectRefused(etcd2);
+      await lab.expect(0, 'restore', '--resume');
+      await waitForEvent(etcd2, atMs, /finishRepair/);
+      await waitForHealthyCluster(lab);
+      expect(await keys()).toBe('app/a kept app/z of the new cluster');
+      const repairs = eventsSince(lab, atMs).filter(
+        ({ node, rule }) => node === 'etcd2' && rule === 'rejoinFormer',
+      );
+      expect(repairs.length).toBeGreaterThan(0);
+    });
   });
 
-  if (variant === 'recover')
-    describe('all hosts lose power, one is reinstalled and another loses its data', () => {
-      let cutMs = 0;
+  describe('all hosts lose power, one is reinstalled and another loses its data', () => {
+    let cutMs = 0;
 
-      test("replacing the reinstalled host's join token and recovering the cluster are refused without --without for that host", async () => {
-        const ids = await waitForHealthyCluster(lab);
-        application = new ClientApplication(lab);
-        for (const host of lab.hosts) await application.waitForWrite(host);
-        const writtenMs = Date.now();
-        // The agent persists its last served read every ten seconds, so that it survives a power cut.
-        await pollUntil('etcd0 records a read after the writes', 90_000, async () => {
-          const text = readFileSync(etcd0.path('/var/lib/etcd-agent/positions.json'), 'utf8');
-          const { served } = JSON.parse(text) as { served?: { memberId: string; at: string } };
-          const isLater = served?.memberId === ids.etcd0 && Date.parse(served!.at) > writtenMs;
-          return isLater ? { value: undefined } : { notYet: text };
-        });
-        await lab.onAll((host) => host.powerCut());
-        cutMs = Date.now();
-        await etcd1.reinstall();
-        rmSync(etcd2.path(dataDir), { recursive: true });
-        await lab.onAll((host) => host.boot());
-        await etcd1.must('systemctl', 'enable', '--now', 'etcd-agent');
-        for (const host of lab.hosts) await waitForAgentPort(host);
-        const token = await lab.expect(5, 'token', 'etcd1', '--replace');
-        expect(token.stderr).toMatch(/coordinator --state \S+ recover --without etcd1/);
-        const refused = await lab.expect(6, 'recover', ...confirmed);
-        expect(refused.stdout).toContain('etcd1 cannot be reached');
+    test("replacing the reinstalled host's join token and recovering the cluster are refused without --without for that host", async () => {
+      const ids = await waitForHealthyCluster(lab);
+      application = new ClientApplication(lab);
+      for (const host of lab.hosts) await application.waitForWrite(host);
+      const writtenMs = Date.now();
+      // The agent persists its last served read every ten seconds, so that it survives a power cut.
+      await pollUntil('etcd0 records a read after the writes', 90_000, async () => {
+        const text = readFileSync(etcd0.path('/var/lib/etcd-agent/positions.json'), 'utf8');
+        const { served } = JSON.parse(text) as { served?: { memberId: string; at: string } };
+        const isLater = served?.memberId === ids.etcd0 && Date.parse(served!.at) > writtenMs;
+        return isLater ? { value: undefined } : { notYet: text };
       });
-
-      test('the recover command resumes after a power cut on the only host with data, and the reinstalled host then joins', async () => {
-        const recover = ['recover', '--without', 'etcd1'];
-        const { stdout } = await lab.expect(0, ...recover, '--dry-run', '-o', 'json');
-        const plan = JSON.parse(stdout) as {
-          survivors: { node: string; etcd: string }[];
-          losses: { kept: { before: string } };
-        };
-        // Either the agent still waits for etcd1's agent, or it has started etcd, which does not respond without quorum.
-        expect(plan.survivors).toMatchObject([
-          { node: 'etcd0', etcd: expect.stringMatching(/^(stopped|silent)$/) },
-        ]);
-        const before = Date.parse(plan.losses.kept.before);
-        expect(before).toBeLessThan(cutMs);
-        await interruptWithPowerCut(etcd0, ...recover, ...confirmed);
-        await lab.expect(3, 'recover', '--resume');
-        await enrol(lab, etcd1, { replace: true });
-        await lab.expect(0, 'bootstrap', '--yes');
-        await waitForHealthyCluster(lab);
-        const expectedKeys = application!.acknowledgedBefore(before);
-        expect(expectedKeys.length).toBeGreaterThanOrEqual(lab.hosts.length);
-        for (const host of lab.hosts) {
-          await application!.waitForWrite(host);
-          const storedKeys = new Set(await application!.request('keys', host));
-          expect(expectedKeys.filter((key) => !storedKeys.has(key))).toEqual([]);
-        }
-      });
+      await lab.onAll((host) => host.powerCut());
+      cutMs = Date.now();
+      await etcd1.reinstall();
+      rmSync(etcd2.path(dataDir), { recursive: true });
+      await lab.onAll((host) => host.boot());
+      await etcd1.must('systemctl', 'enable', '--now', 'etcd-agent');
+      for (const host of lab.hosts) await waitForAgentPort(host);
+      const token = await lab.expect(5, 'token', 'etcd1', '--replace');
+      expect(token.stderr).toMatch(/coordinator --state \S+ recover --without etcd1/);
+      const refused = await lab.expect(6, 'recover', ...confirmed);
+      expect(refused.stdout).toContain('etcd1 cannot be reached');
     });
+
+    test('the recover command resumes after a power cut on the only host with data, and the reinstalled host then joins', async () => {
+      const recover = ['recover', '--without', 'etcd1'];
+      const { stdout } = await lab.expect(0, ...recover, '--dry-run', '-o', 'json');
+      const plan = JSON.parse(stdout) as {
+        survivors: { node: string; etcd: string }[];
+        losses: { kept: { before: string } };
+      };
+      // Either the agent still waits for etcd1's agent, or it has started etcd, which does not respond without quorum.
+      expect(plan.survivors).toMatchObject([
+        { node: 'etcd0', etcd: expect.stringMatching(/^(stopped|silent)$/) },
+      ]);
+      const before = Date.parse(plan.losses.kept.before);
+      expect(before).toBeLessThan(cutMs);
+      await interruptWithPowerCut(etcd0, ...recover, ...confirmed);
+      await lab.expect(3, 'recover', '--resume');
+      await enrol(lab, etcd1, { replace: true });
+      await lab.expect(0, 'bootstrap', '--yes');
+      await waitForHealthyCluster(lab);
+      const expectedKeys = application!.acknowledgedBefore(before);
+      expect(expectedKeys.length).toBeGreaterThanOrEqual(lab.hosts.length);
+      for (const host of lab.hosts) {
+        await application!.waitForWrite(host);
+        const storedKeys = new Set(await application!.request('keys', host));
+        expect(expectedKeys.filter((key) => !storedKeys.has(key))).toEqual([]);
+      }
+    });
+  });
 
   test('no agent logged a permission error from its sandbox', async () => {
     for (const host of lab.hosts) await expectNoDenials(host);

@@ -2,7 +2,6 @@
 
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { testSampler } from '../support/test-sampler.js';
 import { expectDependents } from './lab/dependents.js';
 import { installEtcdctl } from './lab/etcd-packages.js';
 import { agentFromPackage, type LabHost } from './lab/host.js';
@@ -15,7 +14,6 @@ import { killMainProcess, mainPid, unitProperty, waitForNewPid, waitForState } f
 await hostSuite(installEtcdctl, defineTests, { equip: () => agentFromPackage });
 
 function defineTests(lab: Lab): void {
-  const sampledTest = testSampler(3);
   const etcd1 = lab.host('etcd1');
   const etcd2 = lab.host('etcd2');
   const slow = 'slow\\x2dstop.service';
@@ -31,7 +29,7 @@ function defineTests(lab: Lab): void {
 
   beforeAll(() => createCluster(lab, { continuous: 'false' }));
 
-  sampledTest('check and plans name the direct and indirect dependents, and suggest Wants=', async () => {
+  test('check and plans name the direct and indirect dependents, and suggest Wants=', async () => {
     const { code, findings } = await runPreflightCheck(lab);
     const next = expect.stringContaining('Wants=etcd.service');
     expect(code).toBe(0);
@@ -48,17 +46,14 @@ function defineTests(lab: Lab): void {
       expect((await lab.expect(2, ...command)).stderr).toMatch(/lab-bound.*lab-requires.*Wants=/s);
   });
 
-  sampledTest(
-    'the plan of a removal says that the units stay stopped, and a host whose agent would not start is not rebooted',
-    async () => {
-      expect((await lab.expect(2, 'member', 'remove', 'etcd0')).stderr).toContain(
-        'removing the member stops lab-',
-      );
-      await etcd1.must('sh', '-c', 'echo "logLevl: info" >>/etc/etcd-agent/agent.yaml');
-      expect((await lab.expect(6, 'restart', '--reboot')).stderr).toContain('cannot reboot etcd1');
-      await etcd1.must('sed', '-i', '/logLevl/d', '/etc/etcd-agent/agent.yaml');
-    },
-  );
+  test('the plan of a removal says that the units stay stopped, and a host whose agent would not start is not rebooted', async () => {
+    expect((await lab.expect(2, 'member', 'remove', 'etcd0')).stderr).toContain(
+      'removing the member stops lab-',
+    );
+    await etcd1.must('sh', '-c', 'echo "logLevl: info" >>/etc/etcd-agent/agent.yaml');
+    expect((await lab.expect(6, 'restart', '--reboot')).stderr).toContain('cannot reboot etcd1');
+    await etcd1.must('sed', '-i', '/logLevl/d', '/etc/etcd-agent/agent.yaml');
+  });
 
   test('if a unit does not start again, the rolling restart stops at that host, also when it is repeated', async () => {
     await addUnit(etcd1, slow, 'BindsTo=etcd.service', 'ExecStop=/bin/sleep 12');

@@ -1,7 +1,7 @@
 import { realpathSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { etcdBinaries, expectExit } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
+import { rotatingVersion } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { Chroot, chrootUnavailableReason } from '../worlds/userland/chroot.js';
 import { elReleases } from '../worlds/userland/parts.js';
@@ -16,7 +16,7 @@ interface Demo {
   readonly writes: { readonly acknowledged: number; readonly found: number };
 }
 
-const { release, glibc, libraries } = rotatingVariant(elReleases);
+const { release, glibc, libraries } = rotatingVersion(elReleases);
 
 test.runIf(needs('root', 'el-glibc', `etcd ${version}`))(
   `the packaged programs repair a wiped member on the glibc of EL ${release}`,

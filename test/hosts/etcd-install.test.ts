@@ -6,7 +6,6 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { type EtcdArchive, etcdArchive } from '../support/etcd-archive.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { pollUntil } from './lab/commands.js';
 import { etcdPackages, leaveUnitEnabled, uninstallEtcd, useLocalRepository } from './lab/etcd-packages.js';
 import { installEtcd, setEtcdSource } from './lab/etcd-source.js';
@@ -188,34 +187,33 @@ function defineTests(lab: Lab): void {
     });
   });
 
-  if (rotatingVariant([false, false, false, true]))
-    describe('bootstrap', () => {
-      test("installs the release archive on the host that has only the distribution's etcd, and creates the cluster", async () => {
-        const { code, stderr } = await lab.coordinator(['bootstrap', '--yes']);
-        expect(stderr).toContain('Install etcd on etcd0');
-        expect(code, stderr).toBe(0);
-        await waitUntilHealthy(lab);
-      });
-
-      test.each(hostNames)(
-        "%s: the archive's binary runs as the etcd user, regardless of the existing unit",
-        async (name) => {
-          const host = lab.host(name);
-          const pid = await mainPid(host, 'etcd');
-          expect(await host.must('readlink', `/proc/${pid}/exe`)).toBe(`${etcds}/3.5.30/etcd`);
-          expect(await host.must('stat', '-c', '%U', `/proc/${pid}`)).toBe('etcd');
-          expect(await unitProperty(host, 'etcd.service', 'Type')).toBe('notify');
-          // Only the agent's hooks remain.
-          const before = await unitProperty(host, 'etcd.service', 'ExecStartPre');
-          for (const hook of before.split('\n'))
-            expect(hook).toMatch(/^\{ path=\/bin\/sh ; .*\/etcd-agent\.sh /);
-        },
-      );
-
-      test('the cluster is healthy after a reboot of a host with a handwritten unit', async () => {
-        await etcd1.shutDown();
-        await etcd1.boot();
-        await waitUntilHealthy(lab);
-      });
+  describe('bootstrap', () => {
+    test("installs the release archive on the host that has only the distribution's etcd, and creates the cluster", async () => {
+      const { code, stderr } = await lab.coordinator(['bootstrap', '--yes']);
+      expect(stderr).toContain('Install etcd on etcd0');
+      expect(code, stderr).toBe(0);
+      await waitUntilHealthy(lab);
     });
+
+    test.each(hostNames)(
+      "%s: the archive's binary runs as the etcd user, regardless of the existing unit",
+      async (name) => {
+        const host = lab.host(name);
+        const pid = await mainPid(host, 'etcd');
+        expect(await host.must('readlink', `/proc/${pid}/exe`)).toBe(`${etcds}/3.5.30/etcd`);
+        expect(await host.must('stat', '-c', '%U', `/proc/${pid}`)).toBe('etcd');
+        expect(await unitProperty(host, 'etcd.service', 'Type')).toBe('notify');
+        // Only the agent's hooks remain.
+        const before = await unitProperty(host, 'etcd.service', 'ExecStartPre');
+        for (const hook of before.split('\n'))
+          expect(hook).toMatch(/^\{ path=\/bin\/sh ; .*\/etcd-agent\.sh /);
+      },
+    );
+
+    test('the cluster is healthy after a reboot of a host with a handwritten unit', async () => {
+      await etcd1.shutDown();
+      await etcd1.boot();
+      await waitUntilHealthy(lab);
+    });
+  });
 }

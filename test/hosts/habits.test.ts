@@ -3,7 +3,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { rotatingVariant } from '../support/rotation.js';
 import { sleep } from '../support/wait.js';
 import { ClientApplication } from './lab/application.js';
 import { pollUntil, pollUntilMatches } from './lab/commands.js';
@@ -12,7 +11,6 @@ import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import {
   eventsSince,
-  initCoordinator,
   initCoordinatorAsRunbook,
   startAgents,
   waitForExplanation,
@@ -61,9 +59,7 @@ function defineTests(lab: Lab): void {
   }
 
   test('three agents bootstrap a cluster', async () => {
-    // The runbook's 4096-bit RSA keys are slow to generate.
-    const init = rotatingVariant([initCoordinator, initCoordinator, initCoordinatorAsRunbook]);
-    await init(lab, { stopped: `${stoppedMs}ms` });
+    await initCoordinatorAsRunbook(lab, { stopped: `${stoppedMs}ms` });
     await startAgents(lab);
     await lab.expect(0, 'bootstrap', '--yes');
     application = new ClientApplication(lab);

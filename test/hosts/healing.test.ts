@@ -7,8 +7,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { runsCase } from '../support/rotating-cases.js';
-import { rotatingSample, rotatingVariant } from '../support/rotation.js';
 import { sleep } from '../support/wait.js';
 import { damageDatabase } from '../worlds/damage/page-faults.js';
 import { copyDisk, rollBackDisk, signalEtcd, wipeDataDir } from '../worlds/hosts/faults.js';
@@ -146,7 +144,7 @@ function defineTests(lab: Lab): void {
     expect(quarantine.split('\n')).toEqual(['700 etcd:etcd', '700 etcd:etcd']);
   });
 
-  test('systemd does not start etcd on a damaged database, and a dependent unit starts after the repair', async () => {
+  async function expectDamagedDatabaseUnopened(stop: () => Promise<unknown>): Promise<void> {
     const unit =
       '[Unit]\nRequires=etcd.service\nAfter=etcd.service\n[Service]\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n';
     etcd1.write('/etc/systemd/system/app.service', unit);
@@ -155,16 +153,20 @@ function defineTests(lab: Lab): void {
     await expectReplaced(etcd1, 'rejoinCorrupt', async () => {
       await signalEtcd(etcd1, 'STOP');
       damaged = damageDatabase(etcd1.path(dataDir), 'staleTop');
-      await rotatingVariant([
-        () => killMainProcess(etcd1, 'etcd'),
-        () => etcd1.powerCut().then(() => etcd1.boot()),
-      ])();
+      await stop();
     });
-    const quarantine = await etcd1.sh(`ls -d ${dataDir}.quarantine-*`);
+    const quarantine = await etcd1.sh(`ls -d ${dataDir}.quarantine-* | tail -n 1`);
     expect(readFileSync(etcd1.path(`${quarantine}/member/snap/db`)).equals(damaged)).toBe(true);
     await waitForState(etcd1, 'app', 'active');
     await etcd1.must('systemctl', 'disable', '--now', 'app');
-  });
+  }
+
+  test('systemd does not start etcd on a damaged database, and a dependent unit starts after the repair', () =>
+    expectDamagedDatabaseUnopened(() => killMainProcess(etcd1, 'etcd')));
+
+  test('a boot does not start etcd on a damaged database either', { tags: 'extended' }, () =>
+    expectDamagedDatabaseUnopened(() => etcd1.powerCut().then(() => etcd1.boot())),
+  );
 
   const faults = [
     {
@@ -178,8 +180,10 @@ function defineTests(lab: Lab): void {
       inject: interruptRepair,
     },
   ];
-  for (const { what, rule, inject } of rotatingSample(faults, 4))
-    test(`a member that ${what} is replaced`, () => expectReplaced(etcd1, rule, () => inject(etcd1)));
+  for (const { what, rule, inject } of faults)
+    test(`a member that ${what} is replaced`, { tags: 'extended' }, () =>
+      expectReplaced(etcd1, rule, () => inject(etcd1)),
+    );
 
   test('after a power cut on all hosts, the first agents to boot name the hosts they wait for, and etcd serves once the last is back', () =>
     world.round(async () => {
@@ -202,46 +206,46 @@ function defineTests(lab: Lab): void {
       await etcd2.boot();
     }));
 
-  if (runsCase('overwrittenUnit')) {
-    test("overwrites of etcd.conf, the unit and the drop-in are reported, and the agent's settings win", async () => {
-      const rewritten = async () =>
-        JSON.parse((await lab.coordinator(['status', '-o', 'json'])).stdout).rewrittenFiles;
-      // The repairs and power cuts above must not have caused a report.
-      expect(await rewritten()).toEqual([]);
-      const atMs = Date.now();
-      const conf = '/etc/etcd/etcd.conf';
-      const unit = '/etc/systemd/system/etcd.service';
-      const dropIn = `${unit}.d/zz-etcd-agent.conf`;
-      // A repair writes the members in the order of their IDs, but the restored file has the order of the topology.
-      const texts = async () =>
-        (await etcd1.run('cat', conf, dropIn)).stdout.replace(/^ETCD_INITIAL_CLUSTER=.*\n/m, '');
-      const own = await texts();
-      etcd1.write(conf, 'ETCD_NAME="other"\nETCD_DATA_DIR="/var/lib/etcd/other"\n');
-      etcd1.write(
-        unit,
-        '[Service]\nExecStart=/usr/bin/etcd --data-dir /var/lib/etcd/other\n[Install]\nWantedBy=multi-user.target\n',
-      );
-      etcd1.write(dropIn, '[Service]\nNice=5\n');
-      await etcd1.must('systemctl', 'daemon-reload');
-      expect(await rewritten()).toMatchObject([
-        { node: 'etcd1', path: conf, response: 'restore', settings: expect.arrayContaining(['ETCD_NAME']) },
-        { node: 'etcd1', path: unit, response: 'override' },
-        { node: 'etcd1', path: dropIn, response: 'restore' },
-      ]);
-      const events = eventsSince(lab, atMs).filter(
-        ({ kind, rule }) => kind === 'operator' && rule === 'fileRewritten',
-      );
-      expect(events.map(({ evidence }) => evidence?.path).sort()).toEqual([conf, unit, dropIn]);
-      await pollUntil('the files are restored', 60_000, async () => probeEquals(await texts(), own));
-      await pollUntil('systemd has reloaded', 60_000, async () =>
-        probeEquals(await unitProperty(etcd1, 'etcd', 'Nice'), '0'),
-      );
-      await etcd1.must('systemctl', 'restart', 'etcd');
-      await world.application.waitForWrite(etcd1);
-      await world.expectNothingLost();
-      expect((await etcd1.run('test', '-e', '/var/lib/etcd/other')).code).toBe(1);
-    });
-  }
+  test("overwrites of etcd.conf, the unit and the drop-in are reported, and the agent's settings win", {
+    tags: 'extended',
+  }, async () => {
+    const rewritten = async () =>
+      JSON.parse((await lab.coordinator(['status', '-o', 'json'])).stdout).rewrittenFiles;
+    // The repairs and power cuts above must not have caused a report.
+    expect(await rewritten()).toEqual([]);
+    const atMs = Date.now();
+    const conf = '/etc/etcd/etcd.conf';
+    const unit = '/etc/systemd/system/etcd.service';
+    const dropIn = `${unit}.d/zz-etcd-agent.conf`;
+    // A repair writes the members in the order of their IDs, but the restored file has the order of the topology.
+    const texts = async () =>
+      (await etcd1.run('cat', conf, dropIn)).stdout.replace(/^ETCD_INITIAL_CLUSTER=.*\n/m, '');
+    const own = await texts();
+    etcd1.write(conf, 'ETCD_NAME="other"\nETCD_DATA_DIR="/var/lib/etcd/other"\n');
+    etcd1.write(
+      unit,
+      '[Service]\nExecStart=/usr/bin/etcd --data-dir /var/lib/etcd/other\n[Install]\nWantedBy=multi-user.target\n',
+    );
+    etcd1.write(dropIn, '[Service]\nNice=5\n');
+    await etcd1.must('systemctl', 'daemon-reload');
+    expect(await rewritten()).toMatchObject([
+      { node: 'etcd1', path: conf, response: 'restore', settings: expect.arrayContaining(['ETCD_NAME']) },
+      { node: 'etcd1', path: unit, response: 'override' },
+      { node: 'etcd1', path: dropIn, response: 'restore' },
+    ]);
+    const events = eventsSince(lab, atMs).filter(
+      ({ kind, rule }) => kind === 'operator' && rule === 'fileRewritten',
+    );
+    expect(events.map(({ evidence }) => evidence?.path).sort()).toEqual([conf, unit, dropIn]);
+    await pollUntil('the files are restored', 60_000, async () => probeEquals(await texts(), own));
+    await pollUntil('systemd has reloaded', 60_000, async () =>
+      probeEquals(await unitProperty(etcd1, 'etcd', 'Nice'), '0'),
+    );
+    await etcd1.must('systemctl', 'restart', 'etcd');
+    await world.application.waitForWrite(etcd1);
+    await world.expectNothingLost();
+    expect((await etcd1.run('test', '-e', '/var/lib/etcd/other')).code).toBe(1);
+  });
 
   test.each(hostNames)('%s: the journal and the events contain no private key or token', async (name) => {
     const host = lab.host(name);

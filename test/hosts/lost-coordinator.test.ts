@@ -7,7 +7,6 @@ import { issueCertificate, readCertificate, renewAuthority } from '@etcd-agent/p
 import { expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
 import { etcdBinaries } from '../support/etcd-binaries.js';
-import { testSampler } from '../support/test-sampler.js';
 import { pollUntil, pollUntilMatches, waitMsMax } from './lab/commands.js';
 import { agentFromPackage, type HostSoftware, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
@@ -30,7 +29,6 @@ await hostSuite(() => {}, reissueAndAdopt, {
 });
 
 function reissueAndAdopt(lab: Lab): void {
-  const sampledTest = testSampler(3);
   const [first, second] = lab.hosts as [LabHost, LabHost, LabHost];
   const adoption = commandsIn('Without an export').map((line) => line.replaceAll('HOST', second.address));
   const afterInspect = adoption.findIndex((line) => line.includes('adopt inspect')) + 1;
@@ -81,7 +79,7 @@ function reissueAndAdopt(lab: Lab): void {
     expect(await typed(`${adoption.slice(0, afterInspect).join('\n')} || rm -r rescue`)).toContain(section);
   });
 
-  sampledTest('the script changes no host if it cannot read the certificates of one', async () => {
+  test('the script changes no host if it cannot read the certificates of one', async () => {
     const moved = `${agentDir}/keys/peer-key.pem`;
     const before = read(first, '/etc/etcd/etcd.pem');
     await second.must('mv', moved, `${moved}.away`);
@@ -111,19 +109,13 @@ function reissueAndAdopt(lab: Lab): void {
     expect(await pids()).toEqual(running);
   });
 
-  sampledTest(
-    'members enrolled with the new coordinator start again after all hosts lose power',
-    async () => {
-      await lab.onAll((host) => host.powerCut());
-      await lab.onAll((host) => host.boot());
-      // Agents that could not reach each other would wait five minutes, which is longer than this timeout.
-      await lab.onAll((host) => waitForState(host, 'etcd', 'active'));
-      await pollUntilMatches(
-        /healthy: 3 of 3/,
-        async () => (await second.run('etcd-agent', 'status')).stdout,
-      );
-    },
-  );
+  test('members enrolled with the new coordinator start again after all hosts lose power', async () => {
+    await lab.onAll((host) => host.powerCut());
+    await lab.onAll((host) => host.boot());
+    // Agents that could not reach each other would wait five minutes, which is longer than this timeout.
+    await lab.onAll((host) => waitForState(host, 'etcd', 'active'));
+    await pollUntilMatches(/healthy: 3 of 3/, async () => (await second.run('etcd-agent', 'status')).stdout);
+  });
 
   test('the documented procedure keeps the members and their data, and ends with certificates from the new coordinator', async () => {
     for (const line of adoption.slice(installAt + 1)) await typed(credentials, line);

@@ -3,7 +3,6 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { testSampler } from '../support/test-sampler.js';
 import { ClientApplication } from './lab/application.js';
 import { mustRun, pollUntil } from './lab/commands.js';
 import { type DnsRecords, setClientRecords, setHostRecords } from './lab/dns-records.js';
@@ -37,7 +36,6 @@ await hostSuite(
 );
 
 function defineTests(lab: Lab): void {
-  const sampledTest = testSampler(4);
   const [first, second, third] = lab.hosts as [LabHost, LabHost, LabHost];
   const file = join(runDir, 'cluster.yaml');
   let application: ClientApplication | undefined;
@@ -99,25 +97,22 @@ function defineTests(lab: Lab): void {
     await startAgents(lab);
   });
 
-  sampledTest(
-    "bootstrap is refused if a node's DNS name does not resolve, resolves to loopback or resolves differently between hosts",
-    async () => {
-      const { [nameOf('etcd1')]: _, ...incomplete } = records;
-      setHostRecords(first, incomplete);
-      setHostRecords(second, { ...records, [nameOf('etcd1')]: '127.0.1.1' });
-      setHostRecords(third, { ...records, [nameOf('etcd0')]: hostAddresses.etcd1 });
-      const { findings } = await runPreflightCheck(lab);
-      expect(findings.filter((each) => each.check === 'dns')).toMatchObject([
-        { node: 'etcd0', result: 'fail', next: expect.stringContaining('getent ahosts etcd1.lab.test') },
-        { node: 'etcd1', result: 'fail', next: expect.stringContaining('/etc/hosts') },
-        { node: 'etcd2', result: 'fail', next: expect.stringContaining('getent ahosts etcd0.lab.test') },
-      ]);
-      setHostRecords(first, records);
-      setHostRecords(third, records);
-      await lab.expect(6, 'bootstrap', '--yes');
-      expect(lab.hosts.filter((host) => existsSync(host.path('/etc/etcd/etcd.conf')))).toEqual([]);
-    },
-  );
+  test("bootstrap is refused if a node's DNS name does not resolve, resolves to loopback or resolves differently between hosts", async () => {
+    const { [nameOf('etcd1')]: _, ...incomplete } = records;
+    setHostRecords(first, incomplete);
+    setHostRecords(second, { ...records, [nameOf('etcd1')]: '127.0.1.1' });
+    setHostRecords(third, { ...records, [nameOf('etcd0')]: hostAddresses.etcd1 });
+    const { findings } = await runPreflightCheck(lab);
+    expect(findings.filter((each) => each.check === 'dns')).toMatchObject([
+      { node: 'etcd0', result: 'fail', next: expect.stringContaining('getent ahosts etcd1.lab.test') },
+      { node: 'etcd1', result: 'fail', next: expect.stringContaining('/etc/hosts') },
+      { node: 'etcd2', result: 'fail', next: expect.stringContaining('getent ahosts etcd0.lab.test') },
+    ]);
+    setHostRecords(first, records);
+    setHostRecords(third, records);
+    await lab.expect(6, 'bootstrap', '--yes');
+    expect(lab.hosts.filter((host) => existsSync(host.path('/etc/etcd/etcd.conf')))).toEqual([]);
+  });
 
   test('a cluster with DNS names bootstraps, and a wiped member is repaired', async () => {
     setHostRecords(second, records);
@@ -161,27 +156,24 @@ function defineTests(lab: Lab): void {
     );
   });
 
-  sampledTest(
-    'the apply command refuses an unusable peer address or DNS name, and changes nothing',
-    async () => {
-      const before = confs();
-      const refused = async (change: (host: HostName) => object) => {
-        writeTopology(change);
-        const { code, stderr } = await apply();
-        expect(code, stderr).toBe(6);
-        expect(confs()).toEqual(before);
-        return stderr;
-      };
-      const onFirst = (peerAddress: string) => (host: HostName) => (host === 'etcd0' ? { peerAddress } : {});
-      expect(await refused(onFirst('typo.lab.test'))).toContain('getent ahosts typo.lab.test');
-      expect(await refused(onFirst(peerAddressOf('etcd0')))).toContain(peerAddressOf('etcd0'));
-      writeTopology(undefined, [{ name: 'etcd3', address: 'typo.lab.test' }]);
-      expect(await apply()).toMatchObject({ code: 6, stderr: expect.stringContaining('getent ahosts typo') });
-      await addPeerNetwork();
-      // The other members would connect from the peer network, which their certificates do not cover.
-      expect(await refused(onFirst(peerAddressOf('etcd0')))).toContain(peerAddressOf('etcd1'));
-    },
-  );
+  test('the apply command refuses an unusable peer address or DNS name, and changes nothing', async () => {
+    const before = confs();
+    const refused = async (change: (host: HostName) => object) => {
+      writeTopology(change);
+      const { code, stderr } = await apply();
+      expect(code, stderr).toBe(6);
+      expect(confs()).toEqual(before);
+      return stderr;
+    };
+    const onFirst = (peerAddress: string) => (host: HostName) => (host === 'etcd0' ? { peerAddress } : {});
+    expect(await refused(onFirst('typo.lab.test'))).toContain('getent ahosts typo.lab.test');
+    expect(await refused(onFirst(peerAddressOf('etcd0')))).toContain(peerAddressOf('etcd0'));
+    writeTopology(undefined, [{ name: 'etcd3', address: 'typo.lab.test' }]);
+    expect(await apply()).toMatchObject({ code: 6, stderr: expect.stringContaining('getent ahosts typo') });
+    await addPeerNetwork();
+    // The other members would connect from the peer network, which their certificates do not cover.
+    expect(await refused(onFirst(peerAddressOf('etcd0')))).toContain(peerAddressOf('etcd1'));
+  });
 
   test('the apply command moves peer traffic to a separate network, and member replacement and snapshot restore still work', async () => {
     await addPeerNetwork();

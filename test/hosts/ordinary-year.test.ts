@@ -8,7 +8,6 @@ import { join } from 'node:path';
 import { memberIdFromUint64 } from '@etcd-agent/etcd';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { sleep } from '../support/wait.js';
 import { needs } from '../tools/needs.js';
 import { reboot, wipeDataDir } from '../worlds/hosts/faults.js';
@@ -31,10 +30,7 @@ import { WebhookReceiver } from './lab/webhook.js';
  * The time that an operator takes for each step of a manual repair. systemd restarts a removed member, and that start is
  * still pending at the faster operator's last step, but has failed before the slower one's.
  */
-const typingMs = rotatingVariant([
-  { normal: 5_000, paused: 2_500 },
-  { normal: 2_500, paused: 5_000 },
-]);
+const typingMs = [5_000, 2_500];
 /** Shortens the wait for a dead host's alert, but leaves a removed host time to retire before it reports a lost quorum. */
 const webhookDelay = '30s';
 const quietMs = 6 * 60_000;
@@ -112,18 +108,21 @@ function defineTests(lab: Lab): void {
       });
   });
 
-  test('a manual remove, wipe, add and restart ends in the member that the operator added', () =>
-    task(() => repairManually(world, etcd2, typingMs.normal), { replaced: [etcd2] }));
+  test.each(typingMs)(
+    'a manual remove, wipe, add and restart ends in the member that the operator added (%i ms per step)',
+    (stepMs) => task(() => repairManually(world, etcd2, stepMs), { replaced: [etcd2] }),
+  );
 
-  test('the manual repair also works while healing is paused', () =>
+  test.each(typingMs)('the manual repair also works while healing is paused (%i ms per step)', (stepMs) =>
     task(
       async () => {
         await lab.expect(0, 'heal', 'pause', '--for', '1h', '--reason', 'manual repair');
-        await repairManually(world, etcd2, typingMs.paused);
+        await repairManually(world, etcd2, stepMs);
         await lab.expect(0, 'heal', 'resume');
       },
       { replaced: [etcd2] },
-    ));
+    ),
+  );
 
   test('the cluster grows to five nodes', () =>
     task(() => changeNodes(lab.hosts), { replaced: [etcd3, etcd4] }));

@@ -6,8 +6,6 @@
 import { copyFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { rotatingVariant } from '../support/rotation.js';
-import { testSampler } from '../support/test-sampler.js';
 import { pollUntil } from './lab/commands.js';
 import { dnf, emulateEl8, publishEtcdRpm, publishRpms, withUnreachableRepository } from './lab/el8.js';
 import { installEtcd, setEtcdSource } from './lab/etcd-source.js';
@@ -60,7 +58,6 @@ await hostSuite(
 );
 
 function defineTests(lab: Lab): void {
-  const sampledTest = testSampler(4);
   const etcd0 = lab.host('etcd0');
   const etcd1 = lab.host('etcd1');
   const etcd2 = lab.host('etcd2');
@@ -96,32 +93,30 @@ function defineTests(lab: Lab): void {
       }
     });
 
-    if (rotatingVariant([false, false, false, true])) {
-      test('dnf installs a working coordinator with its man page and shell completion', async () => {
-        await dnf(etcd2, 'install', 'etcd-coordinator');
-        expect(await etcd2.must('rpm', '--verify', '--nodeps', 'etcd-coordinator')).toBe('');
-        await etcd2.must('systemctl', 'is-active', timer);
-        const version = await etcd2.must('rpm', '-q', '--qf', '%{VERSION}', 'etcd-coordinator');
-        expect(await etcd2.must('coordinator', '--version')).toBe(version);
-        await etcd2.must('test', '-s', '/usr/share/man/man1/coordinator.1.gz');
-        expect(await bashCompletion(etcd2, 'coordinator', 'boo')).toBe('bootstrap');
-        // Generating RSA keys takes a minute here.
-        const template =
-          'coordinator template | sed "s/key: .*/key: { algo: ecdsa, size: 256 }/" >/root/cluster.yaml';
-        await etcd2.must('sh', '-c', `${template} && coordinator init -f /root/cluster.yaml`);
-      });
+    test('dnf installs a working coordinator with its man page and shell completion', async () => {
+      await dnf(etcd2, 'install', 'etcd-coordinator');
+      expect(await etcd2.must('rpm', '--verify', '--nodeps', 'etcd-coordinator')).toBe('');
+      await etcd2.must('systemctl', 'is-active', timer);
+      const version = await etcd2.must('rpm', '-q', '--qf', '%{VERSION}', 'etcd-coordinator');
+      expect(await etcd2.must('coordinator', '--version')).toBe(version);
+      await etcd2.must('test', '-s', '/usr/share/man/man1/coordinator.1.gz');
+      expect(await bashCompletion(etcd2, 'coordinator', 'boo')).toBe('bootstrap');
+      // Generating RSA keys takes a minute here.
+      const template =
+        'coordinator template | sed "s/key: .*/key: { algo: ecdsa, size: 256 }/" >/root/cluster.yaml';
+      await etcd2.must('sh', '-c', `${template} && coordinator init -f /root/cluster.yaml`);
+    });
 
-      test('removing the coordinator keeps the CAs and the topology', async () => {
-        const kept = 'find /var/lib/etcd-coordinator -type f -exec sha256sum {} + | sort';
-        const before = await etcd2.must('sh', '-c', kept);
-        expect(before).toContain('/ca/etcd-root-ca-key.pem');
-        const output = await dnf(etcd2, 'remove', 'etcd-coordinator');
-        expect(output).toContain('Kept: /var/lib/etcd-coordinator, which contains the CA keys');
-        expect((await etcd2.run('ls', '/usr/bin/coordinator', '/usr/lib/etcd-coordinator')).stdout).toBe('');
-        expect((await etcd2.run('systemctl', 'is-active', timer)).stdout.trim()).toBe('inactive');
-        expect(await etcd2.must('sh', '-c', kept)).toBe(before);
-      });
-    }
+    test('removing the coordinator keeps the CAs and the topology', async () => {
+      const kept = 'find /var/lib/etcd-coordinator -type f -exec sha256sum {} + | sort';
+      const before = await etcd2.must('sh', '-c', kept);
+      expect(before).toContain('/ca/etcd-root-ca-key.pem');
+      const output = await dnf(etcd2, 'remove', 'etcd-coordinator');
+      expect(output).toContain('Kept: /var/lib/etcd-coordinator, which contains the CA keys');
+      expect((await etcd2.run('ls', '/usr/bin/coordinator', '/usr/lib/etcd-coordinator')).stdout).toBe('');
+      expect((await etcd2.run('systemctl', 'is-active', timer)).stdout.trim()).toBe('inactive');
+      expect(await etcd2.must('sh', '-c', kept)).toBe(before);
+    });
   });
 
   test('three agents are enrolled, two from the .deb and one from the .rpm', async () => {
@@ -141,7 +136,7 @@ function defineTests(lab: Lab): void {
       ]);
     });
 
-    sampledTest('fails with the reason if a repository is unreachable or none has etcd', async () => {
+    test('fails with the reason if a repository is unreachable or none has etcd', async () => {
       const unreachableResult = await withUnreachableRepository(etcd2, () => installEtcd(lab, 'etcd2'));
       expect(unreachableResult.code).not.toBe(0);
       expect(unreachableResult.rows[0]!.message).toContain('cannot reach its repositories');
@@ -195,7 +190,7 @@ function defineTests(lab: Lab): void {
       await expectUpgrade(lab, etcd2, () => dnf(etcd2, 'upgrade', 'etcd-agent'));
     });
 
-    sampledTest('does not start a stopped agent', async () => {
+    test('does not start a stopped agent', async () => {
       await etcd1.must('systemctl', 'stop', 'etcd-agent');
       const etcd = await mainPid(etcd1, 'etcd');
       await aptInstall(etcd1, (await newerAgentPackage()).deb);
@@ -253,7 +248,7 @@ function defineTests(lab: Lab): void {
       expect(await mainPid(etcd2, 'etcd')).toBe(etcd);
     });
 
-    sampledTest('an unsigned .rpm that dnf rejects comes with advice on signing', async () => {
+    test('an unsigned .rpm that dnf rejects comes with advice on signing', async () => {
       const conf = await etcd2.must('cat', '/etc/dnf/dnf.conf');
       etcd2.write('/etc/dnf/dnf.conf', `${conf}\nlocalpkg_gpgcheck=1\n`);
       try {

@@ -6,7 +6,6 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { runsCase } from '../support/rotating-cases.js';
 import { sleep } from '../support/wait.js';
 import { pollUntil } from './lab/commands.js';
 import { dependentUnitNames } from './lab/dependents.js';
@@ -99,19 +98,17 @@ function defineTests(lab: Lab): void {
     expect(await primary()).toEqual(firstPrimary);
   });
 
-  if (runsCase('hungEtcdUnderPatroni')) {
-    test('the restart of a hung etcd does not restart Patroni', async () => {
-      const pid = await mainPid(etcd0, 'etcd');
-      // systemd resumes a suspended process when it stops it, but a hung etcd does not react to the signal.
-      const dropIn = '/etc/systemd/system/etcd.service.d/hung.conf';
-      etcd0.write(dropIn, '[Service]\nKillSignal=SIGWINCH\nTimeoutStopSec=1h\n');
-      await etcd0.must('sh', '-ec', `systemctl daemon-reload; kill -STOP ${pid}`);
-      await waitForNewPid(etcd0, 'etcd', pid, 120_000);
-      await etcd0.must('sh', '-ec', `rm ${dropIn}; systemctl daemon-reload`);
-      await waitForHealthyCluster(lab);
-      expect(await primary()).toEqual(firstPrimary);
-    });
-  }
+  test('the restart of a hung etcd does not restart Patroni', async () => {
+    const pid = await mainPid(etcd0, 'etcd');
+    // systemd resumes a suspended process when it stops it, but a hung etcd does not react to the signal.
+    const dropIn = '/etc/systemd/system/etcd.service.d/hung.conf';
+    etcd0.write(dropIn, '[Service]\nKillSignal=SIGWINCH\nTimeoutStopSec=1h\n');
+    await etcd0.must('sh', '-ec', `systemctl daemon-reload; kill -STOP ${pid}`);
+    await waitForNewPid(etcd0, 'etcd', pid, 120_000);
+    await etcd0.must('sh', '-ec', `rm ${dropIn}; systemctl daemon-reload`);
+    await waitForHealthyCluster(lab);
+    expect(await primary()).toEqual(firstPrimary);
+  });
 
   test('enabling authentication is refused until etcd has a user for Patroni, and PostgreSQL then stays writable', async () => {
     const refused = await lab.coordinator(['auth', 'enable', '--yes']);

@@ -5,7 +5,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { testSampler } from '../support/test-sampler.js';
 import { distributionOnly, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import { commandMsMax, type Lab } from './lab/lab.js';
@@ -23,7 +22,6 @@ await hostSuite(() => {}, defineTests, {
 });
 
 function defineTests(lab: Lab): void {
-  const sampledTest = testSampler(3);
   const [first, , , spare] = lab.hosts as [LabHost, LabHost, LabHost, LabHost];
   const converge = (options: string) =>
     first.runWith(
@@ -65,15 +63,14 @@ function defineTests(lab: Lab): void {
     expect(await first.must('cat', '/root/cluster.yaml')).toContain('ecdsa, size: 256 }');
   });
 
-  sampledTest(
-    'apply --converge without --package refuses hosts that have no agent, before any CA is created',
-    async () => {
-      const { code, stderr } = await converge('');
-      expect(code, stderr).toBe(6);
-      expect(stderr).toContain('--package');
-      expect((await first.run('test', '-e', '/var/lib/etcd-coordinator/ca')).code).toBe(1);
-    },
-  );
+  test('apply --converge without --package refuses hosts that have no agent, before any CA is created', {
+    tags: 'extended',
+  }, async () => {
+    const { code, stderr } = await converge('');
+    expect(code, stderr).toBe(6);
+    expect(stderr).toContain('--package');
+    expect((await first.run('test', '-e', '/var/lib/etcd-coordinator/ca')).code).toBe(1);
+  });
 
   test('the third code block creates a healthy cluster', async () => {
     const shown = await replayShellBlock(first, blocks[2]!);
@@ -86,15 +83,14 @@ function defineTests(lab: Lab): void {
     );
   });
 
-  sampledTest(
-    'a second apply --converge changes nothing, and one with a mistyped state directory is refused',
-    async () => {
-      expect(await converged(withPackage)).toEqual([false]);
-      const { code, stderr } = await converge(`${withPackage} --state /root/mistyped`);
-      expect(code, stderr).toBe(6);
-      expect((await first.run('test', '-e', '/root/mistyped')).code).toBe(1);
-    },
-  );
+  test('a second apply --converge changes nothing, and one with a mistyped state directory is refused', {
+    tags: 'extended',
+  }, async () => {
+    expect(await converged(withPackage)).toEqual([false]);
+    const { code, stderr } = await converge(`${withPackage} --state /root/mistyped`);
+    expect(code, stderr).toBe(6);
+    expect((await first.run('test', '-e', '/root/mistyped')).code).toBe(1);
+  });
 
   test('after the topology is edited, one apply --converge adds a node and changes an etcd setting', async () => {
     const node = `s/^nodes:$/nodes:\\n  - { name: ${spare.name}, address: ${spare.address} }/`;
@@ -111,25 +107,24 @@ function defineTests(lab: Lab): void {
     expect(await converged('')).toEqual([false]);
   });
 
-  sampledTest(
-    'the removal commands in docs/guides/uninstall.md leave no files and no etcd process on a host',
-    async () => {
-      const page = readFileSync(join(checkoutDir, 'docs/guides/uninstall.md'), 'utf8');
-      const [, removal] = /^## Removing everything\n[\s\S]*?\n((?: {4}.*\n)+)/m.exec(page) ?? [];
-      const last = lab.hosts.at(-1)!;
-      await replayShellBlock(last, removal!);
-      const createdPaths =
-        '/etc/etcd /etc/etcd-agent /etc/systemd/system/etcd.service.d /usr/local/lib/etcd-agent /var/lib/etcd-agent';
-      const left = await last.run(
-        'sh',
-        '-c',
-        `ls -d ${createdPaths} /var/lib/etcd/default.etcd*; pgrep -x etcd`,
-      );
-      expect(left.stdout).toBe('');
-    },
-  );
+  test('the removal commands in docs/guides/uninstall.md leave no files and no etcd process on a host', {
+    tags: 'extended',
+  }, async () => {
+    const page = readFileSync(join(checkoutDir, 'docs/guides/uninstall.md'), 'utf8');
+    const [, removal] = /^## Removing everything\n[\s\S]*?\n((?: {4}.*\n)+)/m.exec(page) ?? [];
+    const last = lab.hosts.at(-1)!;
+    await replayShellBlock(last, removal!);
+    const createdPaths =
+      '/etc/etcd /etc/etcd-agent /etc/systemd/system/etcd.service.d /usr/local/lib/etcd-agent /var/lib/etcd-agent';
+    const left = await last.run(
+      'sh',
+      '-c',
+      `ls -d ${createdPaths} /var/lib/etcd/default.etcd*; pgrep -x etcd`,
+    );
+    expect(left.stdout).toBe('');
+  });
 
-  sampledTest('purging the coordinator keeps the CA keys and reports that', async () => {
+  test('purging the coordinator keeps the CA keys and reports that', { tags: 'extended' }, async () => {
     const keys = 'sha256sum /var/lib/etcd-coordinator/ca/*-key.pem';
     const before = await first.must('sh', '-c', keys);
     const output = await first.must('apt-get', 'purge', '-y', '-q', 'etcd-coordinator');

@@ -1,7 +1,7 @@
 /**
  * Runs the five-node scenarios and then rounds of random faults on five hosts, while an application writes through
  * every member. ETCD_AGENT_TEST_SEED and ETCD_AGENT_TEST_ROUNDS override the seed and the number of rounds.
- * Without a number, the rotation selects a sample.
+ * Without a number, the rotation selects a quarter of the seed's rounds.
  */
 
 import { afterAll, afterEach, test } from 'vitest';
@@ -37,7 +37,7 @@ function defineTests(lab: Lab): void {
   });
 
   const five = scenarios.filter(({ nodes, ends }) => nodes === 5 && ends.kind === 'healed');
-  for (const each of rotatingSample(five, isSample ? 3 : 1)) test(each.name, () => runScenario(world, each));
+  for (const each of five) test(each.name, () => runScenario(world, each));
 
   for (const round of rotatingSample(randomFaultRounds(seed, count, fiveHostNames), isSample ? 4 : 1))
     test(`round ${round.number}: ${round.text}`, () => runFaultRound(world, round));

@@ -6,7 +6,6 @@ import type { StoredSnapshot } from '@etcd-agent/protocol';
 import { beforeAll, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
 import { isPlanted } from '../support/foreign-files.js';
-import { runsCase } from '../support/rotating-cases.js';
 import { needs } from '../tools/needs.js';
 import { agentFromPackage, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
@@ -119,43 +118,39 @@ function defineTests(lab: Lab): void {
     expect(await servicePids()).toEqual(before);
   });
 
-  if (runsCase('frozenTestRestore')) {
-    test('a frozen test restore is stopped, and the schedule continues', async () => {
-      const pid = await suspendTestRestore();
-      await expect.poll(journal, { timeout: 240_000, interval: 5_000 }).toContain('made no progress for 2');
-      expect(await isRunning(pid)).toBe(false);
-      await expect.poll(unverified, pollOptions).toEqual([]);
-    });
-  }
+  test('a frozen test restore is stopped, and the schedule continues', async () => {
+    const pid = await suspendTestRestore();
+    await expect.poll(journal, { timeout: 240_000, interval: 5_000 }).toContain('made no progress for 2');
+    expect(await isRunning(pid)).toBe(false);
+    await expect.poll(unverified, pollOptions).toEqual([]);
+  });
 
-  if (runsCase('orphanedTemporaryEtcd')) {
-    test('a killed replay worker leaves no temporary etcd', async () => {
-      const before = await servicePids();
-      const pid = await suspend('pre-vot[e].--snapshot-count');
-      const [, worker] = /etcd-temporary-(\d+)/.exec(await host.must('cat', `/proc/${pid}/cgroup`))!;
-      await kill(worker!);
-      await expect.poll(() => isRunning(pid), pollOptions).toBe(false);
-      expect(await servicePids()).toEqual(before);
-      expect(await unitProperty(host, 'etcd-agent', 'OOMPolicy')).toBe('continue');
-    });
+  test('a killed replay worker leaves no temporary etcd', async () => {
+    const before = await servicePids();
+    const pid = await suspend('pre-vot[e].--snapshot-count');
+    const [, worker] = /etcd-temporary-(\d+)/.exec(await host.must('cat', `/proc/${pid}/cgroup`))!;
+    await kill(worker!);
+    await expect.poll(() => isRunning(pid), pollOptions).toBe(false);
+    expect(await servicePids()).toEqual(before);
+    expect(await unitProperty(host, 'etcd-agent', 'OOMPolicy')).toBe('continue');
+  });
 
-    test('a killed agent leaves no temporary etcd, even if it cannot start again', async () => {
-      const [member, agent] = await servicePids();
-      const config = host.path('/etc/etcd-agent/agent.yaml');
-      const valid = readFileSync(config);
-      const pid = await suspendTestRestore();
-      writeFileSync(config, 'logLevel: invalid\n');
-      await kill(agent);
-      await expect.poll(() => isRunning(pid), pollOptions).toBe(false);
-      expect(await mainPid(host, 'etcd')).toBe(member);
-      writeFileSync(config, valid);
-      await host.must('systemctl', 'restart', 'etcd-agent');
-      await expect
-        .poll(() => host.must('ls', '/run/etcd-agent', '/run/systemd/system'), pollOptions)
-        .not.toContain(`etcd-temporary-${agent}-`);
-      expect(await host.must('systemctl', '--failed')).not.toContain('etcd-');
-    });
-  }
+  test('a killed agent leaves no temporary etcd, even if it cannot start again', async () => {
+    const [member, agent] = await servicePids();
+    const config = host.path('/etc/etcd-agent/agent.yaml');
+    const valid = readFileSync(config);
+    const pid = await suspendTestRestore();
+    writeFileSync(config, 'logLevel: invalid\n');
+    await kill(agent);
+    await expect.poll(() => isRunning(pid), pollOptions).toBe(false);
+    expect(await mainPid(host, 'etcd')).toBe(member);
+    writeFileSync(config, valid);
+    await host.must('systemctl', 'restart', 'etcd-agent');
+    await expect
+      .poll(() => host.must('ls', '/run/etcd-agent', '/run/systemd/system'), pollOptions)
+      .not.toContain(`etcd-temporary-${agent}-`);
+    expect(await host.must('systemctl', '--failed')).not.toContain('etcd-');
+  });
 
   test("an operator's point-in-time restore is unprivileged, and has normal priority", async () => {
     writeFileSync(topology, readFileSync(topology, 'utf8').replace('"10s"', '"6h"'));
@@ -207,24 +202,22 @@ function defineTests(lab: Lab): void {
     expect(modes).toBe('600 root:root\n700 root:root');
   });
 
-  if (runsCase('sandboxWebhook')) {
-    test('the agent delivers webhooks from inside its systemd sandbox, and a hung receiver does not block an agent restart', async () => {
-      const statuses = (name: string) =>
-        receiver.received.filter(({ event }) => event === name).map(({ status }) => status);
-      await lab.expect(0, 'webhook', 'test');
-      expect(statuses('test')).toEqual(['info']);
-      await lab.expect(0, 'heal', 'pause', '--for', '1h', '--reason', 'test');
-      receiver.hangs = true;
-      await host.must('systemctl', 'stop', 'etcd');
-      await expect.poll(() => receiver.hungRequests, pollOptions).toBeGreaterThan(0);
-      await host.must('systemctl', 'stop', 'etcd-agent');
-      expect(await unitProperty(host, 'etcd-agent', 'Result')).toBe('success');
-      receiver.hangs = false;
-      await host.must('systemctl', 'start', 'etcd-agent');
-      await expect.poll(() => statuses('quorumLost').at(-1), pollOptions).toBe('firing');
-      await host.must('systemctl', 'start', 'etcd');
-      await expect.poll(() => statuses('quorumLost').at(-1), pollOptions).toBe('resolved');
-      expect(await journal()).not.toContain(receiver.secret);
-    });
-  }
+  test('the agent delivers webhooks from inside its systemd sandbox, and a hung receiver does not block an agent restart', async () => {
+    const statuses = (name: string) =>
+      receiver.received.filter(({ event }) => event === name).map(({ status }) => status);
+    await lab.expect(0, 'webhook', 'test');
+    expect(statuses('test')).toEqual(['info']);
+    await lab.expect(0, 'heal', 'pause', '--for', '1h', '--reason', 'test');
+    receiver.hangs = true;
+    await host.must('systemctl', 'stop', 'etcd');
+    await expect.poll(() => receiver.hungRequests, pollOptions).toBeGreaterThan(0);
+    await host.must('systemctl', 'stop', 'etcd-agent');
+    expect(await unitProperty(host, 'etcd-agent', 'Result')).toBe('success');
+    receiver.hangs = false;
+    await host.must('systemctl', 'start', 'etcd-agent');
+    await expect.poll(() => statuses('quorumLost').at(-1), pollOptions).toBe('firing');
+    await host.must('systemctl', 'start', 'etcd');
+    await expect.poll(() => statuses('quorumLost').at(-1), pollOptions).toBe('resolved');
+    expect(await journal()).not.toContain(receiver.secret);
+  });
 }

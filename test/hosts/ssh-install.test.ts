@@ -6,7 +6,6 @@
 import { copyFileSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { rotatingVariant } from '../support/rotation.js';
 import { pollUntil } from './lab/commands.js';
 import type { LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
@@ -268,47 +267,46 @@ function defineTests(lab: Lab): void {
     });
   });
 
-  if (rotatingVariant([false, false, true]))
-    describe('agent upgrade', () => {
-      test('the installed agents bootstrap a cluster', async () => {
-        await lab.expect(0, 'bootstrap', '--yes');
-      });
+  describe('agent upgrade', () => {
+    test('the installed agents bootstrap a cluster', async () => {
+      await lab.expect(0, 'bootstrap', '--yes');
+    });
 
-      test('an upgrade from a repository, or from a file with apply --converge, restarts the agents but not etcd', async () => {
-        const pids = (unit: string) => lab.onAll((host) => mainPid(host, unit));
-        const agents = await pids('etcd-agent');
-        const etcds = await pids('etcd');
-        deb = await buildSmallDeb('0.1.1');
-        await putIntoRepository(etcd0, deb);
-        const words = ['install', 'etcd0', '--repo', '--ssh-config', ssh.sshConfig];
-        const fromRepository = await lab.coordinator(words);
-        expect(fromRepository.stdout).toMatch(/^etcd0 .* upgraded .* 0\.1\.1 .* was 0\.1\.0/m);
-        const { stdout } = await lab.expect(
-          0,
-          'apply',
-          '-f',
-          join(runDir, 'cluster.yaml'),
-          '--converge',
-          '--yes',
-          ...options(deb),
-        );
-        expect(JSON.parse(stdout)).toMatchObject({ changed: true, stages: [{ name: 'update-agents' }] });
-        for (const host of lab.hosts)
-          expect(await host.must('dpkg-query', '-W', 'etcd-agent')).toContain('0.1.1');
-        expect(await pids('etcd')).toEqual(etcds);
-        for (const [at, pid] of (await pids('etcd-agent')).entries()) expect(pid).not.toBe(agents[at]);
-        await waitUntilHealthy(lab);
-      });
+    test('an upgrade from a repository, or from a file with apply --converge, restarts the agents but not etcd', async () => {
+      const pids = (unit: string) => lab.onAll((host) => mainPid(host, unit));
+      const agents = await pids('etcd-agent');
+      const etcds = await pids('etcd');
+      deb = await buildSmallDeb('0.1.1');
+      await putIntoRepository(etcd0, deb);
+      const words = ['install', 'etcd0', '--repo', '--ssh-config', ssh.sshConfig];
+      const fromRepository = await lab.coordinator(words);
+      expect(fromRepository.stdout).toMatch(/^etcd0 .* upgraded .* 0\.1\.1 .* was 0\.1\.0/m);
+      const { stdout } = await lab.expect(
+        0,
+        'apply',
+        '-f',
+        join(runDir, 'cluster.yaml'),
+        '--converge',
+        '--yes',
+        ...options(deb),
+      );
+      expect(JSON.parse(stdout)).toMatchObject({ changed: true, stages: [{ name: 'update-agents' }] });
+      for (const host of lab.hosts)
+        expect(await host.must('dpkg-query', '-W', 'etcd-agent')).toContain('0.1.1');
+      expect(await pids('etcd')).toEqual(etcds);
+      for (const [at, pid] of (await pids('etcd-agent')).entries()) expect(pid).not.toBe(agents[at]);
+      await waitUntilHealthy(lab);
+    });
 
-      test('a downgrade is refused', async () => {
-        deb = await buildSmallDeb('0.1.0');
-        const report = await install('etcd1');
-        expect(report).toMatchObject({
-          code: 6,
-          etcd1: { steps: [], error: { what: expect.stringContaining('newer') } },
-        });
+    test('a downgrade is refused', async () => {
+      deb = await buildSmallDeb('0.1.0');
+      const report = await install('etcd1');
+      expect(report).toMatchObject({
+        code: 6,
+        etcd1: { steps: [], error: { what: expect.stringContaining('newer') } },
       });
     });
+  });
 
   test('these tests leave the ssh files of the developer who runs them unchanged', () => {
     expect(developersFiles()).toEqual(before);

@@ -6,7 +6,6 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { testSampler } from '../support/test-sampler.js';
 import { fastHealing } from '../worlds/hosts/hosts-world.js';
 import { pollUntil, pollUntilMatches } from './lab/commands.js';
 import { agentFromPackage } from './lab/host.js';
@@ -60,7 +59,6 @@ await hostSuite(
 );
 
 function defineTests(lab: Lab): void {
-  const sampledTest = testSampler(3);
   const etcd0 = lab.host('etcd0');
   const etcd1 = lab.host('etcd1');
   const etcd2 = lab.host('etcd2');
@@ -93,20 +91,17 @@ function defineTests(lab: Lab): void {
       expect(code).toBe(6);
     });
 
-    sampledTest(
-      'the check command reports a directory that the etcd user cannot access, and the suggested chmod fixes it',
-      async () => {
-        await etcd2.must('sh', '-c', 'chown root:root /var/lib/etcd && chmod 700 /var/lib/etcd');
-        const accountOf = async () =>
-          (await runPreflightCheck(lab)).findings.find(
-            (each) => each.node === 'etcd2' && each.check === 'account',
-          );
-        const found = await accountOf();
-        expect(found).toMatchObject({ result: 'fail', next: 'on etcd2: chmod a+x /var/lib/etcd' });
-        await etcd2.must('sh', '-c', found!.next!.replace('on etcd2: ', ''));
-        expect(await accountOf()).toMatchObject({ result: 'ok' });
-      },
-    );
+    test('the check command reports a directory that the etcd user cannot access, and the suggested chmod fixes it', async () => {
+      await etcd2.must('sh', '-c', 'chown root:root /var/lib/etcd && chmod 700 /var/lib/etcd');
+      const accountOf = async () =>
+        (await runPreflightCheck(lab)).findings.find(
+          (each) => each.node === 'etcd2' && each.check === 'account',
+        );
+      const found = await accountOf();
+      expect(found).toMatchObject({ result: 'fail', next: 'on etcd2: chmod a+x /var/lib/etcd' });
+      await etcd2.must('sh', '-c', found!.next!.replace('on etcd2: ', ''));
+      expect(await accountOf()).toMatchObject({ result: 'ok' });
+    });
 
     test("the simulated hosts are isolated: an agent's control group contains no process from another host", async () => {
       for (const host of lab.hosts) {
@@ -128,21 +123,18 @@ function defineTests(lab: Lab): void {
       await etcd2.must('systemctl', 'unmask', 'etcd.service');
     });
 
-    sampledTest(
-      "the check command fails on a host where the distribution's etcd is already running",
-      async () => {
-        await etcd0.sh(`install -d -m 700 -o etcd ${home}/default; systemctl start etcd`);
-        const { code, findings } = await runPreflightCheck(lab);
-        expect(unitFindingOf(findings, 'etcd0')).toMatchObject({
-          result: 'fail',
-          message: expect.stringContaining('already running'),
-          next: expect.stringContaining('systemctl disable --now etcd'),
-        });
-        expect(unitFindingOf(findings, 'etcd2')).toMatchObject({ result: 'ok' });
-        expect(code).toBe(6);
-        await etcd0.must('systemctl', 'stop', 'etcd.service');
-      },
-    );
+    test("the check command fails on a host where the distribution's etcd is already running", async () => {
+      await etcd0.sh(`install -d -m 700 -o etcd ${home}/default; systemctl start etcd`);
+      const { code, findings } = await runPreflightCheck(lab);
+      expect(unitFindingOf(findings, 'etcd0')).toMatchObject({
+        result: 'fail',
+        message: expect.stringContaining('already running'),
+        next: expect.stringContaining('systemctl disable --now etcd'),
+      });
+      expect(unitFindingOf(findings, 'etcd2')).toMatchObject({ result: 'ok' });
+      expect(code).toBe(6);
+      await etcd0.must('systemctl', 'stop', 'etcd.service');
+    });
   });
 
   describe('bootstrap', () => {
@@ -267,26 +259,23 @@ function defineTests(lab: Lab): void {
   });
 
   describe('a separate WAL disk', () => {
-    sampledTest(
-      'data top, inside the sandbox, finds a write in the separate WAL and a slow read in the journal',
-      async () => {
-        const etcdctl = await openEtcdctl(lab, etcd0);
-        const signalOthers = (signal: string) =>
-          Promise.all(lab.hosts.slice(1).map((host) => host.run('systemctl', 'kill', '-s', signal, 'etcd')));
-        await etcdctl(['put', 'written', '1']);
-        await pollUntil('a write and a slow read', 120_000, async () => {
-          // Without quorum, the read waits until it times out.
-          await signalOthers('STOP');
-          await etcdctl(['get', 'awaited', '--command-timeout=1s']).catch(() => {});
-          await signalOthers('CONT');
-          const { stdout } = await lab.coordinator(['data', 'top', '--sample', '1s']);
-          return / written$/m.test(stdout) && /^etcd0 .* awaited$/m.test(stdout)
-            ? { value: stdout }
-            : { notYet: stdout };
-        });
-        await waitForHealthyCluster(lab);
-      },
-    );
+    test('data top, inside the sandbox, finds a write in the separate WAL and a slow read in the journal', async () => {
+      const etcdctl = await openEtcdctl(lab, etcd0);
+      const signalOthers = (signal: string) =>
+        Promise.all(lab.hosts.slice(1).map((host) => host.run('systemctl', 'kill', '-s', signal, 'etcd')));
+      await etcdctl(['put', 'written', '1']);
+      await pollUntil('a write and a slow read', 120_000, async () => {
+        // Without quorum, the read waits until it times out.
+        await signalOthers('STOP');
+        await etcdctl(['get', 'awaited', '--command-timeout=1s']).catch(() => {});
+        await signalOthers('CONT');
+        const { stdout } = await lab.coordinator(['data', 'top', '--sample', '1s']);
+        return / written$/m.test(stdout) && /^etcd0 .* awaited$/m.test(stdout)
+          ? { value: stdout }
+          : { notYet: stdout };
+      });
+      await waitForHealthyCluster(lab);
+    });
 
     test('systemd restarts a crashed etcd only while its original data directory and separate WAL directory are in place', async () => {
       await pollUntil('a WAL mark', 30_000, async () =>
@@ -326,20 +315,17 @@ function defineTests(lab: Lab): void {
       await waitForHealthyCluster(lab);
     });
 
-    sampledTest(
-      'the agent, inside its systemd sandbox, repairs a member that lost its WAL and moves the WAL to a new directory',
-      async () => {
-        const before = await waitForHealthyCluster(lab);
-        await etcd0.must('sh', '-c', `rm -r ${walDir}/etcd-wal-*`);
-        await pollUntil('a new member', 120_000, async () => {
-          const { etcd0: id } = await waitForHealthyCluster(lab);
-          return id === before.etcd0 ? { notYet: `${id}` } : { value: id };
-        });
-        await apply((text) => text.replace(`    walDir: ${walDir}`, '$&/new'));
-        expect(await etcd0.must('realpath', `${dataDir}/member/wal`)).toMatch(/^\/mnt\/wal\/new\//);
-        await waitForHealthyCluster(lab);
-      },
-    );
+    test('the agent, inside its systemd sandbox, repairs a member that lost its WAL and moves the WAL to a new directory', async () => {
+      const before = await waitForHealthyCluster(lab);
+      await etcd0.must('sh', '-c', `rm -r ${walDir}/etcd-wal-*`);
+      await pollUntil('a new member', 120_000, async () => {
+        const { etcd0: id } = await waitForHealthyCluster(lab);
+        return id === before.etcd0 ? { notYet: `${id}` } : { value: id };
+      });
+      await apply((text) => text.replace(`    walDir: ${walDir}`, '$&/new'));
+      expect(await etcd0.must('realpath', `${dataDir}/member/wal`)).toMatch(/^\/mnt\/wal\/new\//);
+      await waitForHealthyCluster(lab);
+    });
   });
 
   describe('ownership', () => {
@@ -373,7 +359,7 @@ function defineTests(lab: Lab): void {
       expect((await waitForHealthyCluster(lab)).etcd1).not.toBe(before.etcd1);
     });
 
-    sampledTest('status names the parent directory that etcd cannot enter', async () => {
+    test('status names the parent directory that etcd cannot enter', async () => {
       await etcd1.must('sh', '-c', `chown root: ${home}; chmod 750 ${home}; systemctl kill -s KILL etcd`);
       await pollUntilMatches(/chmod o\+x \/var\/lib\/etcd /, async () => {
         const { stdout, stderr } = await lab.coordinator(['status']);

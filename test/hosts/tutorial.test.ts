@@ -12,7 +12,6 @@ import { afterAll, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
 import { listenOnFreePort } from '../support/s3-fault-proxy.js';
 import { startS3Server } from '../support/s3-server.js';
-import { testSampler } from '../support/test-sampler.js';
 import { readTutorial } from '../support/tutorial.js';
 import { needs } from '../tools/needs.js';
 import { ClientApplication } from './lab/application.js';
@@ -30,7 +29,6 @@ const recoveryFile = join(runDir, 'recovery.txt');
 if (needs('s3', 'etcd 3.6.18')) await hostSuite(() => {}, defineTests, { equip: () => distributionOnly });
 
 function defineTests(lab: Lab): void {
-  const sampledTest = testSampler(3);
   const first = lab.host('etcd0');
   const guide = readTutorial('../guides/lost-cluster.md', {})[0]!;
   const cleanups: (() => unknown)[] = [];
@@ -128,7 +126,7 @@ function defineTests(lab: Lab): void {
     expect(durableKeys.filter((key) => lostKeys.includes(key))).toEqual([]);
   }, 900_000);
 
-  sampledTest('backups continue, and running the command again keeps the new writes', async () => {
+  test('backups continue, and running the command again keeps the new writes', async () => {
     await application.waitForWrite(first);
     expect(await replayShellBlock(first, guide.text)).toContain('already rebuilt');
     expect(await application.missingOn(first)).toEqual(lostKeys);

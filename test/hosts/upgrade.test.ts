@@ -8,7 +8,6 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { reboot } from '../worlds/hosts/faults.js';
 import { fastHealing } from '../worlds/hosts/hosts-world.js';
@@ -84,36 +83,35 @@ function defineTests(lab: Lab): void {
     for (const host of lab.hosts) expect(await application!.missingOn(host), host.name).toEqual([]);
   });
 
-  if (rotatingVariant([false, false, true]))
-    test('an address change resumes after a power cut, even though the old address is gone', async () => {
-      const host = lab.hosts[1]!;
-      await addAddress(host.name, newAddress);
-      const topology = join(runDir, 'cluster.yaml');
-      const text = readFileSync(topology, 'utf8');
-      writeFileSync(topology, text.replace(`address: ${host.address}`, `address: ${newAddress}`));
-      const apply = () => lab.coordinator(['apply', '-f', topology, '--yes']);
-      const planned = await lab.coordinator(['apply', '-f', topology, '--dry-run']);
-      expect(planned.stderr).toContain(`${subnet.application} is connected to ${host.name}`);
-      const running = apply();
-      await pollUntil('etcd.conf has the new address', 300_000, async () =>
-        readFileSync(host.path('/etc/etcd/etcd.conf'), 'utf8').includes(newAddress)
-          ? { value: true }
-          : { notYet: 'it has the old address' },
-      );
-      await host.powerCut();
-      const { code, stderr } = await running;
-      expect(code, stderr).not.toBe(0);
-      // When an interface's primary address is removed, Linux also removes its other addresses in that subnet.
-      await removeAddress(host.name);
-      await addAddress(host.name, newAddress);
-      await host.boot();
-      await waitForAgentPort(host);
-      const rerun = await apply();
-      expect(rerun.code, rerun.stderr).toBe(0);
-      host.address = newAddress;
-      await waitForHealthyCluster(lab);
-      await reboot(host);
-      await waitForHealthyCluster(lab);
-      for (const each of lab.hosts) expect(await application!.missingOn(each), each.name).toEqual([]);
-    });
+  test('an address change resumes after a power cut, even though the old address is gone', async () => {
+    const host = lab.hosts[1]!;
+    await addAddress(host.name, newAddress);
+    const topology = join(runDir, 'cluster.yaml');
+    const text = readFileSync(topology, 'utf8');
+    writeFileSync(topology, text.replace(`address: ${host.address}`, `address: ${newAddress}`));
+    const apply = () => lab.coordinator(['apply', '-f', topology, '--yes']);
+    const planned = await lab.coordinator(['apply', '-f', topology, '--dry-run']);
+    expect(planned.stderr).toContain(`${subnet.application} is connected to ${host.name}`);
+    const running = apply();
+    await pollUntil('etcd.conf has the new address', 300_000, async () =>
+      readFileSync(host.path('/etc/etcd/etcd.conf'), 'utf8').includes(newAddress)
+        ? { value: true }
+        : { notYet: 'it has the old address' },
+    );
+    await host.powerCut();
+    const { code, stderr } = await running;
+    expect(code, stderr).not.toBe(0);
+    // When an interface's primary address is removed, Linux also removes its other addresses in that subnet.
+    await removeAddress(host.name);
+    await addAddress(host.name, newAddress);
+    await host.boot();
+    await waitForAgentPort(host);
+    const rerun = await apply();
+    expect(rerun.code, rerun.stderr).toBe(0);
+    host.address = newAddress;
+    await waitForHealthyCluster(lab);
+    await reboot(host);
+    await waitForHealthyCluster(lab);
+    for (const each of lab.hosts) expect(await application!.missingOn(each), each.name).toEqual([]);
+  });
 }

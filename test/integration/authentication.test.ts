@@ -6,7 +6,6 @@ import { gunzipSync } from 'node:zlib';
 import { beforeAll, expect, test } from 'vitest';
 import { runSuggestedCommand } from '../support/advice.js';
 import { expectExit, rotatingEtcdVersion, type TestCluster, testCluster } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 
 let cluster: TestCluster;
 const run = (...args: string[]) => cluster.coordinator(args);
@@ -50,24 +49,25 @@ test('a restore that disables authentication is reported until it is enabled aga
   expect(await json('auth', 'status')).toMatchObject({ enabled: true });
 });
 
-if (rotatingVariant([false, false, true]))
-  test('a client without an etcd user is reported when its certificate is issued, and when a snapshot restore removes its user', async () => {
-    const addUser = async (name: string) => {
-      expectExit(await cluster.etcdctl(['user', 'add', `${name}:secret`]), 0);
-      expectExit(await cluster.etcdctl(['user', 'grant-role', name, 'root']), 0);
-    };
-    await addUser('unchanged');
-    expectExit(await run('snapshot', 'save', path('enabled.db')), 0);
-    expectExit(await run('certs', 'client', 'app', '--out', path('app')), 0, 'next: etcdctl user add app');
-    await addUser('app');
-    const restored = await restore(path('enabled.db'));
-    expectExit(restored, 0, 'after the restore, user app is removed');
-    expect(restored.stderr).not.toMatch(/user unchanged|authentication is/);
-    expect((await json('status')).authDrift.changes).toEqual(['since the restore, user app is removed']);
-    expectExit(await runSuggestedCommand(restored, '--yes'), 6, 'etcdctl user add app');
-    expectExit(await restore('undo'), 0);
-    expectExit(await run('status'), 0);
-  });
+test('a client without an etcd user is reported when its certificate is issued, and when a snapshot restore removes its user', {
+  tags: 'extended',
+}, async () => {
+  const addUser = async (name: string) => {
+    expectExit(await cluster.etcdctl(['user', 'add', `${name}:secret`]), 0);
+    expectExit(await cluster.etcdctl(['user', 'grant-role', name, 'root']), 0);
+  };
+  await addUser('unchanged');
+  expectExit(await run('snapshot', 'save', path('enabled.db')), 0);
+  expectExit(await run('certs', 'client', 'app', '--out', path('app')), 0, 'next: etcdctl user add app');
+  await addUser('app');
+  const restored = await restore(path('enabled.db'));
+  expectExit(restored, 0, 'after the restore, user app is removed');
+  expect(restored.stderr).not.toMatch(/user unchanged|authentication is/);
+  expect((await json('status')).authDrift.changes).toEqual(['since the restore, user app is removed']);
+  expectExit(await runSuggestedCommand(restored, '--yes'), 6, 'etcdctl user add app');
+  expectExit(await restore('undo'), 0);
+  expectExit(await run('status'), 0);
+});
 
 test("a user's name cannot control the terminal, and a role's keys stay out of the support bundle", async () => {
   const commands = [

@@ -17,7 +17,6 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 
 let cluster: TestCluster;
 
@@ -77,25 +76,26 @@ describe('the cluster after that bootstrap', () => {
     writeFileSync(file, topologyOf(cluster));
   });
 
-  if (rotatingVariant([false, false, false, true]))
-    test('never starts a member that lost its data directory if the agents are set only to watch, not to repair', async () => {
-      const [, node] = cluster.nodes;
-      await node!.terminateAgent();
-      await killAndWait(node!.etcdPid()!);
-      rmSync(node!.dataDir, { recursive: true });
-      await node!.startAgent();
-      await waitFor('the agent to report watch mode', () => node!.agentLog().includes('mode is watch'));
-      expectExit(await cluster.bootstrap(), 6, node!.name, 'acknowledged writes', 'next:');
-      // An empty directory, such as an unmounted mount point, is treated the same way.
-      mkdirSync(node!.dataDir);
-      await node!.terminateAgent();
-      await node!.startAgent();
-      expectExit(await cluster.bootstrap(), 6, node!.name, 'acknowledged writes');
-      expectExit(await cluster.bootstrap('--reset'), 6, 'already completed');
-      expect(readdirSync(node!.dataDir)).toEqual([]);
-      expect(node!.etcdPids()).toEqual([]);
-      expect((await cluster.coordinator(['status'])).code, 'the other two members are serving').toBe(3);
-    });
+  test('never starts a member that lost its data directory if the agents are set only to watch, not to repair', {
+    tags: 'extended',
+  }, async () => {
+    const [, node] = cluster.nodes;
+    await node!.terminateAgent();
+    await killAndWait(node!.etcdPid()!);
+    rmSync(node!.dataDir, { recursive: true });
+    await node!.startAgent();
+    await waitFor('the agent to report watch mode', () => node!.agentLog().includes('mode is watch'));
+    expectExit(await cluster.bootstrap(), 6, node!.name, 'acknowledged writes', 'next:');
+    // An empty directory, such as an unmounted mount point, is treated the same way.
+    mkdirSync(node!.dataDir);
+    await node!.terminateAgent();
+    await node!.startAgent();
+    expectExit(await cluster.bootstrap(), 6, node!.name, 'acknowledged writes');
+    expectExit(await cluster.bootstrap('--reset'), 6, 'already completed');
+    expect(readdirSync(node!.dataDir)).toEqual([]);
+    expect(node!.etcdPids()).toEqual([]);
+    expect((await cluster.coordinator(['status'])).code, 'the other two members are serving').toBe(3);
+  });
 });
 
 describe('an unfinished bootstrap', () => {

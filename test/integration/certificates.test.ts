@@ -13,13 +13,9 @@ import {
   sleep,
   waitFor,
 } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { expectOnlyDelays } from '../worlds/loopback/availability.js';
 import { connectRepeatedly } from '../worlds/loopback/connection-attempts.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
-
-/** These variants each need a cluster of their own, so most rotations omit both. */
-const renewal = rotatingVariant(['neither', 'neither', 'neither', 'neither', 'apply', 'CA']);
 
 interface Row {
   readonly node: string;
@@ -115,68 +111,67 @@ describe('certificates', () => {
     expect(JSON.parse(status.stdout).rewrittenFiles).toEqual([]);
   });
 
-  if (renewal === 'apply')
-    test('are renewed by a routine apply when they are due', async (context) => {
-      const world = await startWorld(context, '8m');
-      const before = serials(world);
-      await waitFor(
-        'the renewal to be due',
-        () => isDueForRenewal(installed(world, 'etcd.pem'), new Date()),
-        120_000,
-        1_000,
-      );
-      await world.cluster.must(['apply', '-f', world.cluster.topologyFile]);
-      expect(before).not.toContain(installed(world, 'etcd.pem').serial);
-    });
-
-  if (renewal === 'CA')
-    test('are renewed together with an expiring CA, which members load on restart', async (context) => {
-      const world = await startWorld(context, '9m', '9m');
-      const { cluster } = world;
-      const previous = await cluster.etcdctlVariables();
-      const copies = Object.entries(previous).map(([name, path]) => {
-        if (!/_(CACERT|CERT|KEY)$/.test(name)) return [name, path];
-        const copy = join(cluster.dir, name);
-        copyFileSync(path, copy);
-        return [name, copy];
-      });
-      const renewed = await cluster.must(['certs', 'renew']);
-      expect(renewed.stderr).toMatch(/next: .* restart --pending/);
-      const status = await cluster.must(['status']);
-      expect(status.stdout).toMatch(/^note: etcd0.*: pending restart: the updated CA bundle/m);
-      const stop = await connectRepeatedly(cluster, 3);
-      await world.roundWithoutOutage(async () => {
-        await cluster.must(['restart', '--pending', '--yes']);
-      });
-      // A restarting member refuses connections.
-      expect(
-        (await stop()).failures.filter((why) => !/ECONNREFUSED|hang up|ECONNRESET|disconnected/.test(why)),
-      ).toEqual([]);
-      expectExit(await cluster.coordinator(['restart', '--pending', '--yes']), 0);
-      // This client still has the previous CA certificate and a client certificate issued by it.
-      const args = ['get', 'x'];
-      const { code, stderr } = await runProgram(cluster.binaries.etcdctl, args, {
-        env: { ...Object.fromEntries(copies), ...etcdctlTimeouts },
-      });
-      expect(code, stderr).toBe(0);
-    });
-
-  const expired = rotatingVariant(['every certificate', 'the CA in use', 'every certificate']);
-
-  test(`work again after one renewal if ${expired} has expired`, async (context) => {
-    const lifetime = shortLifetime();
-    const world = await startWorld(context, lifetime, lifetime);
-    const { notAfter } = installed(world, 'etcd-root-ca.pem');
-    extendLifetimes(world);
-    // The running members keep the CA certificate that they loaded at startup.
-    if (expired === 'the CA in use') await world.cluster.must(['certs', 'renew']);
-    await sleep(notAfter.getTime() + 2_000 - Date.now());
-    const rows = (await check(world, 7)).filter(({ standing }) => standing === 'expired');
-    expect(rows.map(({ name }) => name)).toContain(
-      expired === 'the CA in use' ? 'etcd CA in use' : 'etcd CA',
+  test('are renewed by a routine apply when they are due', async (context) => {
+    const world = await startWorld(context, '8m');
+    const before = serials(world);
+    await waitFor(
+      'the renewal to be due',
+      () => isDueForRenewal(installed(world, 'etcd.pem'), new Date()),
+      120_000,
+      1_000,
     );
-    await renewAndExpectHealthy(world);
-    if (expired === 'the CA in use')
-      expect((await check(world)).map(({ standing }) => standing)).not.toContain('expired');
+    await world.cluster.must(['apply', '-f', world.cluster.topologyFile]);
+    expect(before).not.toContain(installed(world, 'etcd.pem').serial);
   });
+
+  test('are renewed together with an expiring CA, which members load on restart', async (context) => {
+    const world = await startWorld(context, '9m', '9m');
+    const { cluster } = world;
+    const previous = await cluster.etcdctlVariables();
+    const copies = Object.entries(previous).map(([name, path]) => {
+      if (!/_(CACERT|CERT|KEY)$/.test(name)) return [name, path];
+      const copy = join(cluster.dir, name);
+      copyFileSync(path, copy);
+      return [name, copy];
+    });
+    const renewed = await cluster.must(['certs', 'renew']);
+    expect(renewed.stderr).toMatch(/next: .* restart --pending/);
+    const status = await cluster.must(['status']);
+    expect(status.stdout).toMatch(/^note: etcd0.*: pending restart: the updated CA bundle/m);
+    const stop = await connectRepeatedly(cluster, 3);
+    await world.roundWithoutOutage(async () => {
+      await cluster.must(['restart', '--pending', '--yes']);
+    });
+    // A restarting member refuses connections.
+    expect(
+      (await stop()).failures.filter((why) => !/ECONNREFUSED|hang up|ECONNRESET|disconnected/.test(why)),
+    ).toEqual([]);
+    expectExit(await cluster.coordinator(['restart', '--pending', '--yes']), 0);
+    // This client still has the previous CA certificate and a client certificate issued by it.
+    const args = ['get', 'x'];
+    const { code, stderr } = await runProgram(cluster.binaries.etcdctl, args, {
+      env: { ...Object.fromEntries(copies), ...etcdctlTimeouts },
+    });
+    expect(code, stderr).toBe(0);
+  });
+
+  test.for(['every certificate', 'the CA in use'])(
+    'work again after one renewal if %s has expired',
+    async (expired, context) => {
+      const lifetime = shortLifetime();
+      const world = await startWorld(context, lifetime, lifetime);
+      const { notAfter } = installed(world, 'etcd-root-ca.pem');
+      extendLifetimes(world);
+      // The running members keep the CA certificate that they loaded at startup.
+      if (expired === 'the CA in use') await world.cluster.must(['certs', 'renew']);
+      await sleep(notAfter.getTime() + 2_000 - Date.now());
+      const rows = (await check(world, 7)).filter(({ standing }) => standing === 'expired');
+      expect(rows.map(({ name }) => name)).toContain(
+        expired === 'the CA in use' ? 'etcd CA in use' : 'etcd CA',
+      );
+      await renewAndExpectHealthy(world);
+      if (expired === 'the CA in use')
+        expect((await check(world)).map(({ standing }) => standing)).not.toContain('expired');
+    },
+  );
 });

@@ -7,7 +7,6 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { expectExit, rotatingEtcdVersion, runProgram, type TestNode, waitFor } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
@@ -16,7 +15,6 @@ const aes256 = 'TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384';
 const ecdsa = 'TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256';
 const opensslNames = { [aes128]: 'ECDHE-RSA-AES128-GCM-SHA256', [aes256]: 'ECDHE-RSA-AES256-GCM-SHA384' };
 const version = rotatingEtcdVersion('3.4.23', '3.7.5', '3.3.25', '3.6.18');
-const operation = rotatingVariant(['none', 'none', 'none', 'apply', 'repair', 'restore']);
 
 describe(`etcd ${version}`, () => {
   let world: HealingWorld;
@@ -77,30 +75,27 @@ describe(`etcd ${version}`, () => {
     expect(state()).toEqual(before);
   });
 
-  if (operation === 'apply')
-    test('apply changes the suites without an outage', async () => {
-      await world.roundWithoutOutage(async () => {
-        expectExit(await apply(suites(aes128, aes256)), 0);
-        expectExit(await apply(suites(ecdsa, aes256)), 0);
-      });
-      expect(await negotiable()).toEqual([aes256]);
-    });
+  test('a repair keeps the suites', async () => {
+    const [victim] = await world.followers();
+    await world.round(() => wipeDataDir(victim!, 'killed'), { repaired: [victim!] });
+    expect(await negotiable()).toEqual([aes128]);
+  });
 
-  if (operation === 'repair')
-    test('a repair keeps the suites', async () => {
-      const [victim] = await world.followers();
-      await world.round(() => wipeDataDir(victim!, 'killed'), { repaired: [victim!] });
-      expect(await negotiable()).toEqual([aes128]);
-    });
+  test('a snapshot can be verified, and a restore keeps the suites', async () => {
+    const file = join(world.cluster.dir, 'backup.db');
+    expectExit(await run('snapshot', 'save', file, '--verify'), 0);
+    expectExit(await run('restore', file, '--yes', '--confirm', world.cluster.name), 0);
+    await world.waitUntilHealthy(60_000);
+    expect(await negotiable()).toEqual([aes128]);
+  });
 
-  if (operation === 'restore')
-    test('a snapshot can be verified, and a restore keeps the suites', async () => {
-      const file = join(world.cluster.dir, 'backup.db');
-      expectExit(await run('snapshot', 'save', file, '--verify'), 0);
-      expectExit(await run('restore', file, '--yes', '--confirm', world.cluster.name), 0);
-      await world.waitUntilHealthy(60_000);
-      expect(await negotiable()).toEqual([aes128]);
+  test('apply changes the suites without an outage', async () => {
+    await world.roundWithoutOutage(async () => {
+      expectExit(await apply(suites(aes128, aes256)), 0);
+      expectExit(await apply(suites(ecdsa, aes256)), 0);
     });
+    expect(await negotiable()).toEqual([aes256]);
+  });
 
   test('member move-leader transfers leadership with authentication enabled, and records it', async () => {
     expectExit(await run('auth', 'enable', '--yes'), 0);

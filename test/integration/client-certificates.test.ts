@@ -5,33 +5,25 @@ import { request } from 'node:https';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
-  type EtcdVersion,
   expectExit,
-  requestedEtcdVersionOr,
+  rotatingEtcdVersion,
   sleep,
   type TestCluster,
   type TestNode,
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { readPastRepairs } from '../worlds/loopback/agent-record.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
 
-type Variant = readonly [mode: 'require' | 'ignore', version: EtcdVersion];
 // etcd 3.5.30 denies even status and member list requests without a token.
-const [mode, preferred] = rotatingVariant<Variant>([
-  ['require', '3.5.30'],
-  ['ignore', '3.6.18'],
-  ['require', '3.3.25'],
-  ['ignore', '3.5.16'],
-  ['require', '3.7.5'],
-  ['ignore', '3.6.18'],
-]);
-const version = requestedEtcdVersionOr(preferred);
+const modes = [
+  ['require', rotatingEtcdVersion('3.5.30', '3.3.25', '3.7.5')],
+  ['ignore', rotatingEtcdVersion('3.6.18', '3.5.16')],
+] as const;
 const healing = '{ watch: 500ms, evidence: 500ms, stopped: 3s, removed: 3s, replace: 3s, hold: 0s }';
 
-describe(`password login with clientCertificates: ${mode}, on etcd ${version}`, () => {
+describe.each(modes)('password login with clientCertificates: %s, on etcd %s', (mode, version) => {
   let cluster: TestCluster;
   const run = (...args: string[]) => cluster.coordinator(args);
   const json = async (...args: string[]) => JSON.parse((await run(...args, '-o', 'json')).stdout);

@@ -14,8 +14,6 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
-import { runsCase } from '../support/rotating-cases.js';
-import { testSampler } from '../support/test-sampler.js';
 import {
   type ClientTlsFiles,
   issueClientCertificate,
@@ -24,8 +22,6 @@ import {
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
-
-const sampledTest = testSampler(3);
 
 let world: HealingWorld;
 
@@ -73,35 +69,33 @@ test('a client certificate, with a generated key or from a CSR, is accepted unti
   expect(readFileSync(app.ETCDCTL_KEY, 'utf8')).not.toBe(previousKey);
 });
 
-if (runsCase('watchAfterRevocation')) {
-  test('a connected client keeps its watch after revocation, until its member restarts', async () => {
-    const { cluster, nodes } = world;
-    const env = {
-      ...(await client('watcher')),
-      ...etcdctlTimeouts,
-      ETCDCTL_API: '3',
-      ETCDCTL_ENDPOINTS: nodes[0]!.clientURL,
-    };
-    const watch = startProgram(cluster.binaries.etcdctl, ['watch', 'watched'], { env });
-    const put = (value: string) => etcdctl(cluster, nodes[0]!, ['put', 'watched', value]);
-    const watchReports = (value: string) => async () => {
-      await put(value);
-      return watch.stdout().includes(value);
-    };
-    await waitFor('the watch to report a change', watchReports('before'), 60_000, 100);
-    const revoked = await cluster.must(['certs', 'revoke', 'watcher', '--yes']);
-    expect(revoked.stderr).toContain('established connections stay open');
-    await waitFor('the watch to report another change', watchReports('meanwhile'), 60_000, 100);
-    await cluster.must(['restart', nodes[0]!.name, '--yes']);
-    await put('afterwards');
-    await sleep(1_000);
-    expect(watch.stdout()).not.toContain('afterwards');
-    watch.kill('SIGKILL');
-    await watch.ended;
-  });
-}
+test('a connected client keeps its watch after revocation, until its member restarts', async () => {
+  const { cluster, nodes } = world;
+  const env = {
+    ...(await client('watcher')),
+    ...etcdctlTimeouts,
+    ETCDCTL_API: '3',
+    ETCDCTL_ENDPOINTS: nodes[0]!.clientURL,
+  };
+  const watch = startProgram(cluster.binaries.etcdctl, ['watch', 'watched'], { env });
+  const put = (value: string) => etcdctl(cluster, nodes[0]!, ['put', 'watched', value]);
+  const watchReports = (value: string) => async () => {
+    await put(value);
+    return watch.stdout().includes(value);
+  };
+  await waitFor('the watch to report a change', watchReports('before'), 60_000, 100);
+  const revoked = await cluster.must(['certs', 'revoke', 'watcher', '--yes']);
+  expect(revoked.stderr).toContain('established connections stay open');
+  await waitFor('the watch to report another change', watchReports('meanwhile'), 60_000, 100);
+  await cluster.must(['restart', nodes[0]!.name, '--yes']);
+  await put('afterwards');
+  await sleep(1_000);
+  expect(watch.stdout()).not.toContain('afterwards');
+  watch.kill('SIGKILL');
+  await watch.ended;
+});
 
-sampledTest('a corrupt CRL is repaired, and the members accept clients again', async () => {
+test('a corrupt CRL is repaired, and the members accept clients again', async () => {
   const [node] = world.nodes as [TestNode];
   const app = await client('app');
   writeFileSync(join(node.confDir, 'etcd.crl'), 'damaged');
@@ -137,7 +131,7 @@ test('auth enable requires a user for every client, and a wiped member rejoins w
   expect(await reads(app, 'others/x')).toEqual(all('ok'));
 });
 
-sampledTest('renewing a client certificate keeps its key and original options', async () => {
+test('renewing a client certificate keeps its key and original options', async () => {
   const { cluster } = world;
   const out = join(cluster.dir, 'db');
   await cluster.must(['certs', 'client', 'db', '--for', 'patroni', '--expiry', '2400h', '--out', out]);
@@ -155,29 +149,26 @@ sampledTest('renewing a client certificate keeps its key and original options', 
   await cluster.must(['certs', 'client', 'db', '--expiry', '365d']);
 });
 
-sampledTest(
-  'an invalid name, CSR or expiry, or a foreign output directory, is refused and nothing is written',
-  async () => {
-    const { cluster } = world;
-    const file = join(cluster.dir, 'strange');
-    writeFileSync(file, 'x'.repeat(100_000));
-    const attempt = (...args: string[]) => cluster.coordinator(['certs', 'client', ...args]);
-    for (const [args, why] of [
-      [['../app'], 'is not a valid name'],
-      [['strange', '--csr', file], 'the limit is 16384'],
-      [['strange', '--csr', `${file}.none`], 'ENOENT'],
-      [['strange', '--expiry', '3 days'], 'bad expiry'],
-    ] as const) {
-      const outcome = await attempt(...args, '--out', join(cluster.dir, 'nothing'));
-      expect(outcome.code, describeOutcome(outcome)).toBe(2);
-      expect(outcome.stderr).toContain(why);
-    }
-    const foreign = join(cluster.dir, 'foreign');
-    mkdirSync(foreign);
-    writeFileSync(join(foreign, 'client-key.pem'), 'precious');
-    expect((await attempt('strange', '--out', foreign)).code).toBe(6);
-    expect(readFileSync(join(foreign, 'client-key.pem'), 'utf8')).toBe('precious');
-    expect((await cluster.must(['certs', 'list'])).stdout).not.toContain('strange');
-    expect((await cluster.coordinator(['certs', 'revoke', 'strange', '--yes'])).code).toBe(2);
-  },
-);
+test('an invalid name, CSR or expiry, or a foreign output directory, is refused and nothing is written', async () => {
+  const { cluster } = world;
+  const file = join(cluster.dir, 'strange');
+  writeFileSync(file, 'x'.repeat(100_000));
+  const attempt = (...args: string[]) => cluster.coordinator(['certs', 'client', ...args]);
+  for (const [args, why] of [
+    [['../app'], 'is not a valid name'],
+    [['strange', '--csr', file], 'the limit is 16384'],
+    [['strange', '--csr', `${file}.none`], 'ENOENT'],
+    [['strange', '--expiry', '3 days'], 'bad expiry'],
+  ] as const) {
+    const outcome = await attempt(...args, '--out', join(cluster.dir, 'nothing'));
+    expect(outcome.code, describeOutcome(outcome)).toBe(2);
+    expect(outcome.stderr).toContain(why);
+  }
+  const foreign = join(cluster.dir, 'foreign');
+  mkdirSync(foreign);
+  writeFileSync(join(foreign, 'client-key.pem'), 'precious');
+  expect((await attempt('strange', '--out', foreign)).code).toBe(6);
+  expect(readFileSync(join(foreign, 'client-key.pem'), 'utf8')).toBe('precious');
+  expect((await cluster.must(['certs', 'list'])).stdout).not.toContain('strange');
+  expect((await cluster.coordinator(['certs', 'revoke', 'strange', '--yes'])).code).toBe(2);
+});

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { expect, test } from 'vitest';
 import { expectExit } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
+import { rotatingSample } from '../support/rotation.js';
 import { rotateCaArgs, setUpOperator } from '../worlds/careless/certificates/fixture.js';
 import { type Ca, createSigner } from '../worlds/careless/certificates/openssl.js';
 
@@ -13,35 +13,37 @@ function signerOf(root: Ca) {
   return { cert: join(root.dir, 'cert.pem'), signer: [createSigner(root, 'serverAuth,clientAuth')] };
 }
 
-if (rotatingVariant([false, false, true]))
-  test("bootstrap stops on a certificate that only Go's TLS rejects, and a running cluster refuses unusable company CAs", async () => {
-    const { cluster, operator, company, expectRefused } = await setUpOperator();
-    const { root } = await company(1);
-    const etcdCa = signerOf(root);
-    // OpenSSL does not parse this extension during a handshake.
-    appendFileSync(join(root.dir, 'leaf'), 'authorityInfoAccess = DER:05:00\n');
-    expect(await operator.bootstrap(1, { etcdCa })).toBe('bootstrap');
-    expectExit(await cluster.bootstrap(), 6, 'x509: invalid authority info access', 'apply -f');
+test("bootstrap stops on a certificate that only Go's TLS rejects, and a running cluster refuses unusable company CAs", async () => {
+  const { cluster, operator, company, expectRefused } = await setUpOperator();
+  const { root } = await company(1);
+  const etcdCa = signerOf(root);
+  // OpenSSL does not parse this extension during a handshake.
+  appendFileSync(join(root.dir, 'leaf'), 'authorityInfoAccess = DER:05:00\n');
+  expect(await operator.bootstrap(1, { etcdCa })).toBe('bootstrap');
+  expectExit(await cluster.bootstrap(), 6, 'x509: invalid authority info access', 'apply -f');
 
-    const first = await company(2, 'exact pathlen');
-    expectExit(await operator.site.run(operator.nameCas({ etcdCa: first.setting })), 0);
-    expectExit(await cluster.bootstrap(), 0);
-    await operator.inspector.settle();
-    await operator.issue('app');
+  const first = await company(2, 'exact pathlen');
+  expectExit(await operator.site.run(operator.nameCas({ etcdCa: first.setting })), 0);
+  expectExit(await cluster.bootstrap(), 0);
+  await operator.inspector.settle();
+  await operator.issue('app');
 
-    expectExit(await operator.site.run(operator.nameCas({})), 0);
-    await expectRefused(rotateCaArgs(), /path length constraint of 1/);
-    const [trait, reason] = rotatingVariant([
-      ['serverAuth only', /clientAuth/],
-      ['SHA-1', /SHA-?1/i],
-    ] as const);
+  expectExit(await operator.site.run(operator.nameCas({})), 0);
+  await expectRefused(rotateCaArgs(), /path length constraint of 1/);
+  for (const [trait, reason] of [
+    ['serverAuth only', /clientAuth/],
+    ['SHA-1', /SHA-?1/i],
+  ] as const) {
     const { setting } = await company(1, trait, 0, first.root);
     const apply = operator.nameCas({ etcdCa: setting });
     await expectRefused((await operator.attempt(apply)) ? ['certs', 'renew', '--due'] : apply, reason);
     await operator.issue('app');
-  });
+  }
+});
 
-test('a killed CA rotation can be aborted', async () => {
+const killPoints = rotatingSample(['Install the agent', 'Install the etcd', 'Restart '], 3);
+
+test.each(killPoints)('a killed CA rotation can be aborted', async (step) => {
   const { site, cluster, operator, company, expectRefused } = await setUpOperator();
   await operator.mustBootstrap(1);
   const key = () => readFileSync(join(cluster.stateDir, 'ca', 'etcd-root-ca-key.pem'), 'utf8');
@@ -55,7 +57,6 @@ test('a killed CA rotation can be aborted', async () => {
   await expectRefused(rotateCaArgs(), /Level 1 CA/);
 
   expectExit(await operator.site.run(operator.nameCas({ etcdCa: (await company(2)).setting })), 0);
-  const step = rotatingVariant(['Install the agent', 'Install the etcd', 'Restart ']);
   const running = site.start(rotateCaArgs());
   running.onLine((line) => {
     if (line.startsWith(step)) running.kill('SIGKILL');

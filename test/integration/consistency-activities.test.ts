@@ -1,18 +1,17 @@
-/** One complete activity of `npm run test:consistency` per rotation, and the checker's own Go tests. */
+/** Each activity of `npm run test:consistency`, and the checker's own Go tests. */
 import { describe, test } from 'vitest';
 import { consistencyMsMax, expectConsistentHistory } from '../support/consistency.js';
 import { expectExit, repoRoot, runProgram } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 
-const [during, etcd] = rotatingVariant([
-  ['faults', '3.7.5'],
-  ['settings', '3.6.18'],
-  ['moves', '3.5.37'],
-  ['members', '3.7.5'],
-  ['versions', '3.5.37'],
-  ['faults', '3.5.37'],
-] as const);
+const activities = [
+  ['faults', '3.7.5', 'etcd'],
+  ['settings', '3.6.18', 'kubernetes'],
+  ['moves', '3.5.37', 'etcd'],
+  ['members', '3.7.5', 'kubernetes'],
+  ['versions', '3.5.37', 'etcd'],
+  ['faults', '3.5.37', 'kubernetes'],
+] as const;
 
 describe.runIf(needs('etcd 3.5.37', 'etcd 3.6.18', 'etcd 3.7.5'))(
   'the consistency checker',
@@ -30,6 +29,9 @@ describe.runIf(needs('etcd 3.5.37', 'etcd 3.6.18', 'etcd 3.7.5'))(
       expectExit(await runProgram('go', args, { env, timeoutMs: consistencyMsMax }), 0);
     });
 
-    test(`finds no violation during ${during} on etcd ${etcd}`, () => expectConsistentHistory(during, etcd));
+    test.each(activities)(
+      'finds no violation during %s on etcd %s, with %s traffic',
+      expectConsistentHistory,
+    );
   },
 );

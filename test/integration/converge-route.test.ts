@@ -14,7 +14,6 @@ import {
   type TestNode,
 } from '../support/index.js';
 import { mockSsh } from '../support/mock-ssh.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { credentialsText, startS3Server } from '../support/s3-server.js';
 import { needs } from '../tools/needs.js';
 
@@ -121,11 +120,9 @@ test('apply --converge needs no SSH for manually enrolled hosts, and upgrades to
 });
 
 test.runIf(needs('s3')).for([
-  rotatingVariant([
-    ['new', ['init', 'backup-key', 'install', 'bootstrap']],
-    ['running', ['backup-key', 'apply']],
-  ] as const),
-])(
+  ['new', ['init', 'backup-key', 'install', 'bootstrap']],
+  ['running', ['backup-key', 'apply']],
+] as const)(
   'apply --converge validates S3 backups first, and then enables them on a %s cluster',
   async ([age, stages], context) => {
     const [{ cluster, converge }, s3] = await Promise.all([bareHost(context), startS3Server()]);

@@ -14,7 +14,7 @@ import {
   testCluster,
 } from '../support/index.js';
 import { mockSsh } from '../support/mock-ssh.js';
-import { rotatingSample, rotatingVariant } from '../support/rotation.js';
+import { rotatingSample } from '../support/rotation.js';
 import { powerOff } from '../worlds/loopback/faults.js';
 import { expectRetired, movedDataDirs } from '../worlds/loopback/retirement.js';
 
@@ -31,7 +31,7 @@ let nodes: readonly string[];
 const installs = new Map<string, string>();
 
 beforeAll(async () => {
-  cluster = await testCluster({ nodes: 4, version: '3.5.16' });
+  cluster = await testCluster({ nodes: 5, version: '3.5.16' });
   env = mockSsh(cluster);
   fullText = readFileSync(cluster.topologyFile, 'utf8');
   for (const node of cluster.nodes) node.configure({ etcdBinary: 'auto' });
@@ -189,62 +189,55 @@ test('reports the completed stages after a failure, and prints a command that re
   await expectConverged('3.5.30');
 });
 
-const replaced = rotatingVariant(['lost', 'healthy', 'reinstalled']);
+test('replaces a healthy node and changes a setting in one run', async () => {
+  edit([0, 2, 3], '3.5.30', 'snapshotCount: 6000,');
+  await cluster.node('etcd3').startAgent();
+  expectExit(await converge('--yes'), 6, '--remove etcd1');
+  await killAt(['Restart ', 'Install etcd-agent'], '--remove', 'etcd1');
+  expectExit(await converge('--yes', '--remove', 'etcd1'), 0);
+  await expectConverged('3.5.30', '--remove', 'etcd1');
+});
 
-if (replaced === 'healthy')
-  test('replaces a healthy node and changes a setting in one run', async () => {
-    edit([0, 2, 3], '3.5.30', 'snapshotCount: 6000,');
-    await cluster.node('etcd3').startAgent();
-    expectExit(await converge('--yes'), 6, '--remove etcd1');
-    await killAt(['Restart ', 'Install etcd-agent'], '--remove', 'etcd1');
-    expectExit(await converge('--yes', '--remove', 'etcd1'), 0);
-    await expectConverged('3.5.30', '--remove', 'etcd1');
-  });
+test('replaces a lost node, changes a setting and changes the version in one run', async () => {
+  await powerOff(cluster.node('etcd0'));
+  expect(documentOf(await converge(), 3).changed).toBe(false);
+  edit([2, 3, 4], '3.5.16', 'snapshotCount: 7000,');
+  await cluster.node('etcd4').startAgent();
+  const endpoints = nodes.map((name) => cluster.node(name).clientURL);
+  expectExit(await converge('--yes', '--remove', 'etcd0'), 0, `--etcd-servers=${endpoints.join(',')}\n`);
+  await expectConverged('3.5.16', '--remove', 'etcd0');
+  expect((await cluster.etcdctl(['get', 'key'], [cluster.node('etcd4')])).stdout).toBe('key\nvalue\n');
+});
 
-if (replaced === 'lost')
-  test('replaces a lost node, changes a setting and changes the version in one run', async () => {
-    await powerOff(cluster.node('etcd0'));
-    expect(documentOf(await converge(), 3).changed).toBe(false);
-    edit([1, 2, 3], '3.5.16', 'snapshotCount: 7000,');
-    await cluster.node('etcd3').startAgent();
-    const endpoints = ['etcd1', 'etcd2', 'etcd3'].map((name) => cluster.node(name).clientURL);
-    expectExit(await converge('--yes', '--remove', 'etcd0'), 0, `--etcd-servers=${endpoints.join(',')}\n`);
-    await expectConverged('3.5.16', '--remove', 'etcd0');
-    expect((await cluster.etcdctl(['get', 'key'], [cluster.node('etcd3')])).stdout).toBe('key\nvalue\n');
-  });
+test('a replaced host retires when it boots, and joins again although the etcd version has changed', async () => {
+  const node = cluster.node('etcd0');
+  await node.startAgent();
+  await expectRetired(node, 'etcd2, etcd3');
+  edit([0, 2, 3, 4], '3.5.16', 'snapshotCount: 7000,');
+  expectExit(await converge('--yes'), 0);
+  await expectConverged('3.5.16');
+  expect(movedDataDirs(node)).toHaveLength(1);
+  expect((await cluster.etcdctl(['get', 'key'], [node])).stdout).toBe('key\nvalue\n');
+});
 
-if (replaced === 'lost')
-  test('a replaced host retires when it boots, and joins again although the etcd version has changed', async () => {
-    const node = cluster.node('etcd0');
-    await node.startAgent();
-    await expectRetired(node, 'etcd1, etcd2');
-    edit([0, 1, 2, 3], '3.5.16', 'snapshotCount: 7000,');
-    expectExit(await converge('--yes'), 0);
-    await expectConverged('3.5.16');
-    expect(movedDataDirs(node)).toHaveLength(1);
-    expect((await cluster.etcdctl(['get', 'key'], [node])).stdout).toBe('key\nvalue\n');
-  });
+test('adds a reinstalled host back after token --replace', async () => {
+  const node = cluster.node('etcd2');
+  await powerOff(node);
+  for (const path of [node.dataDir, node.stateDir]) renameSync(path, `${path}.old`);
+  await node.startAgent();
+  await cluster.must(['token', node.name, '--replace']);
+  expect(stagesOf(documentOf(await converge('--yes')))).toEqual(['install', 'bootstrap']);
+  await expectConverged('3.5.16');
+  expect((await cluster.etcdctl(['get', 'key'], [node])).stdout).toBe('key\nvalue\n');
+});
 
-if (replaced === 'reinstalled')
-  test('adds a reinstalled host back after token --replace', async () => {
-    const node = cluster.node('etcd2');
-    await powerOff(node);
-    for (const path of [node.dataDir, node.stateDir]) renameSync(path, `${path}.old`);
-    await node.startAgent();
-    await cluster.must(['token', node.name, '--replace']);
-    expect(stagesOf(documentOf(await converge('--yes')))).toEqual(['install', 'bootstrap']);
-    await expectConverged('3.5.30');
-    expect((await cluster.etcdctl(['get', 'key'], [node])).stdout).toBe('key\nvalue\n');
-  });
-
-if (replaced === 'reinstalled')
-  test('a host retires when it boots after a new host has taken its name', async () => {
-    const node = cluster.node('etcd2');
-    await powerOff(node);
-    for (const path of [node.dataDir, node.stateDir]) {
-      rmSync(path, { recursive: true });
-      renameSync(`${path}.old`, path);
-    }
-    await node.startAgent();
-    await expectRetired(node, 'etcd0, etcd1');
-  });
+test('a host retires when it boots after a new host has taken its name', async () => {
+  const node = cluster.node('etcd2');
+  await powerOff(node);
+  for (const path of [node.dataDir, node.stateDir]) {
+    rmSync(path, { recursive: true });
+    renameSync(`${path}.old`, path);
+  }
+  await node.startAgent();
+  await expectRetired(node, 'etcd0, etcd3, etcd4');
+});

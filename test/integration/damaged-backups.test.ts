@@ -7,7 +7,6 @@ import type { SnapshotDefect, StoredSnapshot } from '@etcd-agent/protocol';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { runSuggestedCommand } from '../support/advice.js';
 import { expectExit, rotatingEtcdVersion, type TestCluster, waitFor } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { archiveSegmentPaths, putKey, valuesWithPrefix, waitMs } from '../worlds/history/archived-cluster.js';
 import { type BucketWorld, bucketWorld } from '../worlds/history/bucket-world.js';
@@ -138,13 +137,12 @@ describe.runIf(needs('s3'))(`with etcd ${version}`, () => {
     expect(await valuesWithPrefix(cluster, '/marker')).toEqual(['kept']);
   });
 
-  if (rotatingVariant([false, true, false]))
-    test('snapshots of a damaged member are kept and reported, and a restore can replace that member', async () => {
-      const file = join(cluster.dir, 'saved.db');
-      expectExit(await run('snapshot', 'save', file), 3, 'the database of etcd0 is damaged');
-      expect(existsSync(file)).toBe(true);
-      const isMarked = async () => (await scheduled()).at(-1)?.defect?.kind === 'damaged';
-      await waitFor('a marked snapshot', isMarked, waitMs, 1_000);
-      expectExit(await run('restore', good.name, '--yes', '--confirm', 'test'), 0);
-    });
+  test('snapshots of a damaged member are kept and reported, and a restore can replace that member', async () => {
+    const file = join(cluster.dir, 'saved.db');
+    expectExit(await run('snapshot', 'save', file), 3, 'the database of etcd0 is damaged');
+    expect(existsSync(file)).toBe(true);
+    const isMarked = async () => (await scheduled()).at(-1)?.defect?.kind === 'damaged';
+    await waitFor('a marked snapshot', isMarked, waitMs, 1_000);
+    expectExit(await run('restore', good.name, '--yes', '--confirm', 'test'), 0);
+  });
 });

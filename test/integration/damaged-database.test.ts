@@ -7,16 +7,13 @@ import { beforeAll, expect, test } from 'vitest';
 import { rotatingEtcdVersion } from '../support/etcd-binaries.js';
 import { findProblem, problemsOf } from '../support/problems.js';
 import { describeOutcome } from '../support/programs.js';
-import { rotatingVariant } from '../support/rotation.js';
 import type { TestNode } from '../support/test-node.js';
-import { testSampler } from '../support/test-sampler.js';
 import { waitFor } from '../support/wait.js';
 import { damageDatabase, type pageFaults } from '../worlds/damage/page-faults.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { powerOff, suspendEtcd } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
-const sampledTest = testSampler(4);
 const keyCount = 300;
 let world: HealingWorld;
 
@@ -79,9 +76,11 @@ async function expectReplacedUnopened(
 test('etcd never opens a database with a stale top page after a crash, and the member is replaced', () =>
   expectReplacedUnopened(world.nodes[0]!, crashWith, 'staleTop'));
 
-if (rotatingVariant([false, true, false]))
-  test('etcd never opens a database with the bucket list in a leaf after a boot, and the member is replaced', () =>
-    expectReplacedUnopened(world.nodes[1]!, bootWith, 'bucketListInLeaf'));
+test(
+  'etcd never opens a database with the bucket list in a leaf after a boot, and the member is replaced',
+  { tags: 'extended' },
+  () => expectReplacedUnopened(world.nodes[1]!, bootWith, 'bucketListInLeaf'),
+);
 
 test('if two of three databases are damaged, status advises recover, which uses the third', async () => {
   const { cluster, nodes } = world;
@@ -126,16 +125,15 @@ test('if every database is damaged, none is moved, and the printed override star
   expect(others.flatMap((each) => each.etcdPids())).toEqual([]);
 });
 
-sampledTest(
-  'a good snapshot replaces the damaged databases, and an undo does not start etcd on them',
-  async () => {
-    const { cluster, nodes } = world;
-    const confirmed = ['--yes', '--confirm', 'test'];
-    await cluster.must(['restore', join(cluster.dir, 'good.db'), ...confirmed]);
-    // The first node has the override.
-    const undo = await cluster.coordinator(['restore', 'undo', '--without', nodes[0]!.name, ...confirmed]);
-    expect(undo.code, describeOutcome(undo)).toBe(6);
-    expect(undo.stderr).toMatch(/is damaged/);
-    for (const node of nodes) expect(await keysOn(node)).toBe(keyCount);
-  },
-);
+test('a good snapshot replaces the damaged databases, and an undo does not start etcd on them', {
+  tags: 'extended',
+}, async () => {
+  const { cluster, nodes } = world;
+  const confirmed = ['--yes', '--confirm', 'test'];
+  await cluster.must(['restore', join(cluster.dir, 'good.db'), ...confirmed]);
+  // The first node has the override.
+  const undo = await cluster.coordinator(['restore', 'undo', '--without', nodes[0]!.name, ...confirmed]);
+  expect(undo.code, describeOutcome(undo)).toBe(6);
+  expect(undo.stderr).toMatch(/is damaged/);
+  for (const node of nodes) expect(await keysOn(node)).toBe(keyCount);
+});

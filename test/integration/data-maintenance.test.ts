@@ -15,12 +15,9 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { testSampler } from '../support/test-sampler.js';
 import { expectOnlyDelays } from '../worlds/loopback/availability.js';
 import { etcdCredentials, etcdctl } from '../worlds/loopback/etcd-access.js';
 import { BackgroundWriter } from '../worlds/loopback/writer.js';
-
-const sampledTest = testSampler(6);
 
 const quotaBytes = 20 * 1024 * 1024;
 const largerQuotaBytes = 64 * 1024 * 1024;
@@ -188,7 +185,7 @@ describe(`data and maintenance commands on etcd ${version}`, () => {
   const quotaUsageWhileAlarmed = async () =>
     (await runJson(['quota'], 3)).members as { node: string; leads: boolean }[];
 
-  sampledTest('while a member is down, defrag requires --yes and quota set is refused', async () => {
+  test('while a member is down, defrag requires --yes and quota set is refused', async () => {
     const node = cluster.nodes[2]!;
     await runExpecting(['member', 'move-leader', 'etcd0'], 0);
     await node.terminateAgent();
@@ -237,27 +234,24 @@ describe(`data and maintenance commands on etcd ${version}`, () => {
     await runExpecting(['apply', '-f', cluster.topologyFile], 2);
   });
 
-  sampledTest(
-    'with authentication enabled, data, compact, defrag and restore work with the operator certificate',
-    async () => {
-      // etcd 3.4 and later create this role automatically when it is needed.
-      await etcdOf(['role', 'add', 'root']).catch(() => {});
-      await etcdOf(['user', 'add', 'root:secret']);
-      await etcdOf(['user', 'grant-role', 'root', 'root']);
-      await etcdOf(['auth', 'enable']);
-      expect((await runJson(['data', 'list', '/keep'])).total).toBe(1);
-      const snapshot = join(cluster.dir, 'auth.snapshot.db');
-      const confirmFlags = ['--snapshot', snapshot, '--yes', '--confirm', 'test'];
-      expect(await runJson(['data', 'delete', '/keep', ...confirmFlags])).toMatchObject({
-        outcome: 'deleted',
-        deleted: 1,
-      });
-      await runExpecting(['compact', '--yes'], 0);
-      expect((await runJson(['defrag', 'etcd0'])).members).toHaveLength(1);
-      // Authentication is also enabled in the restored cluster.
-      await runExpecting(['restore', snapshot, '--yes', '--confirm', 'test'], 0);
-      expect((await runJson(['data', 'list', '/keep'])).total).toBe(1);
-      await etcdOf(['auth', 'disable']);
-    },
-  );
+  test('with authentication enabled, data, compact, defrag and restore work with the operator certificate', async () => {
+    // etcd 3.4 and later create this role automatically when it is needed.
+    await etcdOf(['role', 'add', 'root']).catch(() => {});
+    await etcdOf(['user', 'add', 'root:secret']);
+    await etcdOf(['user', 'grant-role', 'root', 'root']);
+    await etcdOf(['auth', 'enable']);
+    expect((await runJson(['data', 'list', '/keep'])).total).toBe(1);
+    const snapshot = join(cluster.dir, 'auth.snapshot.db');
+    const confirmFlags = ['--snapshot', snapshot, '--yes', '--confirm', 'test'];
+    expect(await runJson(['data', 'delete', '/keep', ...confirmFlags])).toMatchObject({
+      outcome: 'deleted',
+      deleted: 1,
+    });
+    await runExpecting(['compact', '--yes'], 0);
+    expect((await runJson(['defrag', 'etcd0'])).members).toHaveLength(1);
+    // Authentication is also enabled in the restored cluster.
+    await runExpecting(['restore', snapshot, '--yes', '--confirm', 'test'], 0);
+    expect((await runJson(['data', 'list', '/keep'])).total).toBe(1);
+    await etcdOf(['auth', 'disable']);
+  });
 });

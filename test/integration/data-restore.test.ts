@@ -9,30 +9,25 @@ import {
   type EtcdVersion,
   expectExit,
   programPaths,
-  requestedEtcdVersionOr,
+  rotatingEtcdVersion,
   type TestCluster,
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
-import { testSampler } from '../support/test-sampler.js';
 import { etcdCredentials, raiseAlarm } from '../worlds/loopback/etcd-access.js';
 
-const sampledTest = testSampler(3);
-
-type Variant = readonly [mode: 'require' | 'identify', version: EtcdVersion];
-const [mode, preferredVersion] = rotatingVariant<Variant>([
-  ['require', '3.5.30'],
-  ['identify', '3.7.5'],
-  ['identify', '3.3.25'],
-  ['require', '3.7.5'],
-]);
-const version = requestedEtcdVersionOr(preferredVersion);
 const bytes = (text: string) => Buffer.from(text, 'latin1');
 const numbered = (prefix: string, count: number, value: string) =>
   Object.fromEntries(Array.from({ length: count }, (_, at) => [`${prefix}${at}`, value]));
 
-describe(`data restore with clientCertificates: ${mode} on etcd ${version}`, () => {
+describe('data restore with clientCertificates: require', () =>
+  defineTests('require', rotatingEtcdVersion('3.5.30')));
+
+describe('data restore with clientCertificates: identify', { tags: 'extended' }, () =>
+  defineTests('identify', rotatingEtcdVersion('3.7.5', '3.3.25')),
+);
+
+function defineTests(mode: 'require' | 'identify', version: EtcdVersion): void {
   let cluster: TestCluster;
   let keys: KeyClient;
   let snapshot: string;
@@ -168,7 +163,7 @@ describe(`data restore with clientCertificates: ${mode} on etcd ${version}`, () 
     });
   });
 
-  sampledTest('bad input changes nothing', async () => {
+  test('bad input changes nothing', { tags: 'extended' }, async () => {
     const file = readFileSync(snapshot);
     const altered = Buffer.from(file);
     altered[file.indexOf('secret-value')]! ^= 1;
@@ -189,7 +184,7 @@ describe(`data restore with clientCertificates: ${mode} on etcd ${version}`, () 
   });
 
   for (const option of ['--from', '--revision'])
-    sampledTest(`--all with ${option} restores keys that share no prefix`, async () => {
+    test(`--all with ${option} restores keys that share no prefix`, { tags: 'extended' }, async () => {
       const scattered = { '!first': 'a', '/other': 'b', zlast: 'c' };
       await create(scattered);
       const file = join(cluster.dir, 'all.db');
@@ -202,34 +197,31 @@ describe(`data restore with clientCertificates: ${mode} on etcd ${version}`, () 
         expect(await contents(key)).toEqual({ [key]: value });
     });
 
-  sampledTest(
-    'one exact key is read in full at an earlier point, and reverted without the keys that it prefixes',
-    async () => {
-      const key = '/app/small/3';
-      for (const each of [key, `${key}0`, '/app/large/0']) await etcdctl('put', each, 'edited');
-      for (const source of [
-        ['--until', revision],
-        ['--from', snapshot],
-      ])
-        expect((await cluster.must(['data', 'get', '/app/large/0', ...source])).stdout).toBe(
-          original['/app/large/0'],
-        );
-      expectExit(
-        await cluster.coordinator(['data', 'get', '/app/large/', '--revision', revision]),
-        1,
-        `does not exist in revision ${revision}`,
+  test('one exact key is read in full at an earlier point, and reverted without the keys that it prefixes', {
+    tags: 'extended',
+  }, async () => {
+    const key = '/app/small/3';
+    for (const each of [key, `${key}0`, '/app/large/0']) await etcdctl('put', each, 'edited');
+    for (const source of [
+      ['--until', revision],
+      ['--from', snapshot],
+    ])
+      expect((await cluster.must(['data', 'get', '/app/large/0', ...source])).stdout).toBe(
+        original['/app/large/0'],
       );
-      await restore(2, '--all', '--exact', '--until', revision);
-      expect(
-        await restore(0, key, '--exact', '--until', revision, '--overwrite', ...confirmed),
-      ).toMatchObject({
-        overwritten: 1,
-      });
-      expect(await contents(key)).toMatchObject({ [key]: 'secret-value', [`${key}0`]: 'edited' });
-    },
-  );
+    expectExit(
+      await cluster.coordinator(['data', 'get', '/app/large/', '--revision', revision]),
+      1,
+      `does not exist in revision ${revision}`,
+    );
+    await restore(2, '--all', '--exact', '--until', revision);
+    expect(await restore(0, key, '--exact', '--until', revision, '--overwrite', ...confirmed)).toMatchObject({
+      overwritten: 1,
+    });
+    expect(await contents(key)).toMatchObject({ [key]: 'secret-value', [`${key}0`]: 'edited' });
+  });
 
-  sampledTest('an interrupted restore is completed by a rerun', async () => {
+  test('an interrupted restore is completed by a rerun', { tags: 'extended' }, async () => {
     const many = numbered('/many/', 400, 'value');
     await create(many);
     const source = ['/many/', '--revision', await currentRevision(), '--yes'];
@@ -248,7 +240,9 @@ describe(`data restore with clientCertificates: ${mode} on etcd ${version}`, () 
     expect(await contents('/many/')).toEqual(many);
   });
 
-  sampledTest('a NOSPACE alarm stops the restore, which succeeds once the alarm is disarmed', async () => {
+  test('a NOSPACE alarm stops the restore, which succeeds once the alarm is disarmed', {
+    tags: 'extended',
+  }, async () => {
     const source = ['/app/large/', '--revision', revision, '--yes'];
     await remove('/app/large/');
     await raiseAlarm(cluster, cluster.nodes[0]!, 'NOSPACE', cluster.record()!.members[0]!.memberId);
@@ -264,7 +258,7 @@ describe(`data restore with clientCertificates: ${mode} on etcd ${version}`, () 
     expect(result).toMatchObject({ code: 1, screen: expect.stringContaining('data restore /app/ --from') });
   });
 
-  sampledTest('works with authentication enabled', async () => {
+  test('works with authentication enabled', { tags: 'extended' }, async () => {
     await remove('/app');
     await etcdctl('user', 'add', 'root:secret');
     await etcdctl('user', 'grant-role', 'root', 'root');
@@ -274,4 +268,4 @@ describe(`data restore with clientCertificates: ${mode} on etcd ${version}`, () 
     });
     expect(await contents('/app', '--user', 'root:secret')).toEqual(original);
   });
-});
+}

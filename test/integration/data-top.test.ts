@@ -17,7 +17,6 @@ import {
   waitFor,
 } from '../support/index.js';
 import { releasedPrograms } from '../support/releases.js';
-import { rotatingSample, rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 
@@ -34,7 +33,7 @@ const all: readonly (readonly [EtcdVersion, 'password' | 'certificate'])[] = [
   ['3.7.5', 'certificate'],
 ];
 
-describe.each(rotatingSample(all, 2).filter(([version]) => needs(`etcd ${version}`)))(
+describe.each(all.filter(([version]) => needs(`etcd ${version}`)))(
   'etcd %s, with a client that is identified by its %s',
   (version, login) => {
     let cluster: TestCluster;
@@ -200,7 +199,7 @@ describe.each(rotatingSample(all, 2).filter(([version]) => needs(`etcd ${version
       await waitFor('the worker to exit', () => !hasWorker(), 60_000);
     });
 
-    test.for(rotatingSample(['--sample=6m', '--sample=5', '--limit=0', '--since=x'], 4))(
+    test.for(['--sample=6m', '--sample=5', '--limit=0', '--since=x'])(
       '%s is a usage error',
       async (option) => {
         expectExit(await top(cluster, option), 2, 'Expected a');
@@ -209,7 +208,7 @@ describe.each(rotatingSample(all, 2).filter(([version]) => needs(`etcd ${version
   },
 );
 
-if (rotatingVariant([false, true, false]) && needs('release 15b0a96f')) {
+if (needs('release 15b0a96f')) {
   test('if one agent is too old and another member is down, the writes are read on the third node', async (context) => {
     const cluster = await clusterForTest(context);
     const older = cluster.node('etcd0');

@@ -24,8 +24,6 @@ import {
   waitFor,
 } from '../support/index.js';
 import { kill } from '../support/process-table.js';
-import { runsCase } from '../support/rotating-cases.js';
-import { rotatingVariant } from '../support/rotation.js';
 import type { TestNode } from '../support/test-node.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 import { StreamClient } from '../worlds/loopback/stream-client.js';
@@ -151,21 +149,22 @@ async function expectOfflineDefrag(): Promise<void> {
   expect(events.filter(({ rule, kind }) => rule === 'startEtcd' || kind === 'failed')).toEqual([]);
 }
 
-if (rotatingVariant([false, false, false, true])) {
-  describe(`etcd ${etcdVersions[0]}`, () => {
-    beforeAll(() => start(etcdVersions[0]!));
-    afterAll(close);
+describe(`etcd ${etcdVersions[0]}`, { tags: 'extended' }, () => {
+  beforeAll(() => start(etcdVersions[0]!));
+  afterAll(close);
 
-    test('defrag works offline with etcdctl', expectOfflineDefrag);
-  });
-}
+  test('defrag works offline with etcdctl', expectOfflineDefrag);
+});
 
 describe(`etcd ${defaultEtcdVersion}`, () => {
   beforeAll(() => start(defaultEtcdVersion));
   afterAll(close);
 
-  if (rotatingVariant([false, false, true, false]))
-    test('defrag keeps leases, watches, the file owner and the file mode', expectOfflineDefrag);
+  test(
+    'defrag keeps leases, watches, the file owner and the file mode',
+    { tags: 'extended' },
+    expectOfflineDefrag,
+  );
 
   test('automatic defragmentation is offline and keeps leases, watches, the file owner and the file mode', async () => {
     const topology = cluster.topologyText(undefined, '{ watch: 1s }');
@@ -235,40 +234,44 @@ describe(`etcd ${defaultEtcdVersion}`, () => {
     await expectIntact();
   });
 
-  if (runsCase('onlineDefragFallbacks')) {
-    test('if offline defragmentation fails, the member is restarted, and the next defrag runs online', async () => {
-      writeFileSync(flag('fail'), '');
-      expectExit(await cluster.coordinator(['defrag', 'etcd2']), 1, 'no space left on device');
-      rmSync(flag('fail'));
-      await expectIntact();
-      const leftover = `${databaseOf(cluster.node('etcd2'))}.tmp`;
-      writeFileSync(leftover, 'leftover');
-      expect(await defrag('etcd2')).toMatchObject([
-        { method: 'online', warnings: [expect.stringContaining('the last offline attempt failed')] },
-      ]);
-      expect(existsSync(leftover)).toBe(false);
-      expect(eventsOf(cluster.node('etcd2')).map(({ message }) => message)).toContainEqual(
-        expect.stringContaining('clients of this member pause'),
-      );
-    });
+  test('if offline defragmentation fails, the member is restarted, and the next defrag runs online', {
+    tags: 'extended',
+  }, async () => {
+    writeFileSync(flag('fail'), '');
+    expectExit(await cluster.coordinator(['defrag', 'etcd2']), 1, 'no space left on device');
+    rmSync(flag('fail'));
+    await expectIntact();
+    const leftover = `${databaseOf(cluster.node('etcd2'))}.tmp`;
+    writeFileSync(leftover, 'leftover');
+    expect(await defrag('etcd2')).toMatchObject([
+      { method: 'online', warnings: [expect.stringContaining('the last offline attempt failed')] },
+    ]);
+    expect(existsSync(leftover)).toBe(false);
+    expect(eventsOf(cluster.node('etcd2')).map(({ message }) => message)).toContainEqual(
+      expect.stringContaining('clients of this member pause'),
+    );
+  });
 
-    test('a member with settings that await a restart is defragmented online, so that it is not restarted', async () => {
-      cluster.writeTopology(
-        cluster.topologyText(undefined, '{ watch: 1s }').replace('etcd: { ', 'etcd: { snapshotCount: 5000, '),
-      );
-      await cluster.must(['apply', '-f', cluster.topologyFile, '--yes', '--no-restart']);
-      const pids = cluster.etcdPids();
-      expect(await defrag('etcd0')).toMatchObject([
-        { method: 'online', warnings: [expect.stringContaining('pending changes')] },
-      ]);
-      expect(cluster.etcdPids()).toEqual(pids);
-    });
+  test('a member with settings that await a restart is defragmented online, so that it is not restarted', {
+    tags: 'extended',
+  }, async () => {
+    cluster.writeTopology(
+      cluster.topologyText(undefined, '{ watch: 1s }').replace('etcd: { ', 'etcd: { snapshotCount: 5000, '),
+    );
+    await cluster.must(['apply', '-f', cluster.topologyFile, '--yes', '--no-restart']);
+    const pids = cluster.etcdPids();
+    expect(await defrag('etcd0')).toMatchObject([
+      { method: 'online', warnings: [expect.stringContaining('pending changes')] },
+    ]);
+    expect(cluster.etcdPids()).toEqual(pids);
+  });
 
-    test('if one agent is stopped, defrag warns that clients will be blocked and defragments every member online', async () => {
-      await cluster.node('etcd2').terminateAgent();
-      const plan = await cluster.must(['defrag', '--dry-run']);
-      expect(plan.stderr).toMatch(/clients of etcd0 pause .* the agent on etcd2 is not responding/);
-      expect((await defrag()).map(({ method }) => method)).toEqual(['online', 'online', 'online']);
-    });
-  }
+  test('if one agent is stopped, defrag warns that clients will be blocked and defragments every member online', {
+    tags: 'extended',
+  }, async () => {
+    await cluster.node('etcd2').terminateAgent();
+    const plan = await cluster.must(['defrag', '--dry-run']);
+    expect(plan.stderr).toMatch(/clients of etcd0 pause .* the agent on etcd2 is not responding/);
+    expect((await defrag()).map(({ method }) => method)).toEqual(['online', 'online', 'online']);
+  });
 });

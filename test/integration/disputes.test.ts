@@ -6,13 +6,11 @@ import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { expectExit, kill, rotatingEtcdVersion, type TestNode, waitFor } from '../support/index.js';
 import { programPaths, runProgram } from '../support/programs.js';
-import { testSampler } from '../support/test-sampler.js';
 import { readPastRepairs } from '../worlds/loopback/agent-record.js';
 import { raiseAlarm } from '../worlds/loopback/etcd-access.js';
 import { divergeStore, powerOff, suspendEtcd, wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
-const sampledTest = testSampler(6);
 const version = rotatingEtcdVersion('3.7.5', '3.5.30', '3.3.25');
 const waitMs = 120_000;
 /** etcd keeps 5,000 entries before its last raft snapshot. A member that lags further receives the database. */
@@ -60,7 +58,9 @@ test('a repaired member and its damaged source do not outvote the correct member
   expect(await world.memberId(correct)).toBe(correctId);
 });
 
-sampledTest('copies vote again once all members have matched, also after a defragmentation', async () => {
+test('copies vote again once all members have matched, also after a defragmentation', {
+  tags: 'extended',
+}, async () => {
   await damageLeader('matched');
   await world.admin(copy).defragment(waitMs);
   const oldId = await world.memberId(source);
@@ -69,7 +69,9 @@ sampledTest('copies vote again once all members have matched, also after a defra
   await expectSettled('matched', 'value-of-matched');
 });
 
-sampledTest('a follower that gets a raft snapshot while its agent is down has no vote', async () => {
+test('a follower that gets a raft snapshot while its agent is down has no vote', {
+  tags: 'extended',
+}, async () => {
   await damageLeader('lag');
   await copy.terminateAgent();
   await suspendEtcd(copy);
@@ -85,7 +87,9 @@ sampledTest('a follower that gets a raft snapshot while its agent is down has no
   await expectSettled('lag', 'Value-of-lag');
 });
 
-sampledTest('three values under a CORRUPT alarm need an operator, whose choice ends the alarm', async () => {
+test('three values under a CORRUPT alarm need an operator, whose choice ends the alarm', {
+  tags: 'extended',
+}, async () => {
   await damageLeader('alarm');
   await capitalize(copy, 'alarm', 'of-alarm');
   await raiseAlarm(world.cluster, correct, 'CORRUPT', '0'.repeat(16));
@@ -94,7 +98,9 @@ sampledTest('three values under a CORRUPT alarm need an operator, whose choice e
   await expectSettled('alarm', 'value-Of-alarm');
 });
 
-sampledTest('if two members differ and the third is gone, the advice restores the chosen data', async () => {
+test('if two members differ and the third is gone, the advice restores the chosen data', {
+  tags: 'extended',
+}, async () => {
   await damageLeader('gone');
   await powerOff(copy);
   await source.killEtcd();
@@ -108,7 +114,7 @@ sampledTest('if two members differ and the third is gone, the advice restores th
   await expectSettled('gone', 'value-of-gone');
 });
 
-sampledTest('an undo gives each side of a dispute its own data back', async () => {
+test('an undo gives each side of a dispute its own data back', { tags: 'extended' }, async () => {
   const file = join(world.cluster.dir, 'before.db');
   const confirmed = ['--yes', '--confirm', world.cluster.name];
   await world.cluster.must(['snapshot', 'save', file]);

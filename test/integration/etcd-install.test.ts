@@ -30,10 +30,7 @@ import {
   waitFor,
 } from '../support/index.js';
 import { mockSsh } from '../support/mock-ssh.js';
-import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
-
-const sampledTest = testSampler(4);
 
 const MiB = 1024 ** 2;
 let cluster: TestCluster;
@@ -167,7 +164,7 @@ function foreignEtcds(): EtcdArchive[] {
   ];
 }
 
-sampledTest('an archive for another architecture is refused before anything is uploaded', async () => {
+test('an archive for another architecture is refused before anything is uploaded', async () => {
   topologyWith(foreignEtcds()[0]!);
   expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
   expectExit(await install('--dry-run'), 6, 's390x');
@@ -224,18 +221,15 @@ test('apply does not store a binary for another architecture while the cluster r
   expect(existsSync(join(cluster.stateDir, 'etcd', foreign.sha256))).toBe(false);
 });
 
-sampledTest(
-  'installing another etcd version is refused while members run, and a rerun of bootstrap still succeeds',
-  async () => {
-    const pids = cluster.etcdPids();
-    topologyWith(etcdArchive(cluster.dir, '3.5.16'));
-    expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
-    const blocked = await install();
-    expectExit(blocked, 6);
-    expect(rowsOf(blocked)).toMatchObject(
-      cluster.nodes.map(() => ({ result: 'held', message: expect.stringContaining('etcd is running') })),
-    );
-    expectExit(await cluster.bootstrap(), 0);
-    expect(cluster.etcdPids()).toEqual(pids);
-  },
-);
+test('installing another etcd version is refused while members run, and a rerun of bootstrap still succeeds', async () => {
+  const pids = cluster.etcdPids();
+  topologyWith(etcdArchive(cluster.dir, '3.5.16'));
+  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
+  const blocked = await install();
+  expectExit(blocked, 6);
+  expect(rowsOf(blocked)).toMatchObject(
+    cluster.nodes.map(() => ({ result: 'held', message: expect.stringContaining('etcd is running') })),
+  );
+  expectExit(await cluster.bootstrap(), 0);
+  expect(cluster.etcdPids()).toEqual(pids);
+});

@@ -8,13 +8,9 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
-import { testSampler } from '../support/test-sampler.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { expectRetired } from '../worlds/loopback/retirement.js';
-
-const sampledTest = testSampler(3);
 
 let world: HealingWorld;
 let all: string;
@@ -55,7 +51,7 @@ async function join(nodes: readonly TestNode[], all: readonly TestNode[]): Promi
   expect(outcome.code, describeOutcome(outcome)).toBe(0);
 }
 
-sampledTest('a one-node cluster restarts only after the outage is confirmed', async () => {
+test('a one-node cluster restarts only after the outage is confirmed', async () => {
   const { cluster } = world;
   const node = cluster.node('etcd0');
   const pid = await waitFor('the etcd process', () => node.etcdPid());
@@ -76,7 +72,7 @@ test('a one-node cluster refuses a restart while its data is missing', async () 
   expect(refused.stderr).toContain('data is missing');
 });
 
-sampledTest('a node that never joined can have its address corrected and can be removed', async () => {
+test('a node that never joined can have its address corrected and can be removed', async () => {
   const { cluster, nodes } = world;
   const absent = nodes[3]!;
   const file = withNodes([nodes[0]!, absent]);
@@ -117,10 +113,8 @@ async function expectGrowth(from: number, to: number, names: readonly string[] =
 
 test('a one-node cluster grows to three nodes without losing a write', () => expectGrowth(1, 3));
 
-const wipedNames = rotatingVariant([[], [], ['etcd1']]);
-
-test(`the cluster grows to five nodes without losing a write (wiped members: ${wipedNames.length})`, () =>
-  expectGrowth(3, 5, wipedNames));
+test('the cluster grows to five nodes without losing a write, even if a member is wiped meanwhile', () =>
+  expectGrowth(3, 5, ['etcd1']));
 
 test('the cluster shrinks to three nodes without losing a write, but only after the members are explicitly removed', async () => {
   const { cluster } = world;

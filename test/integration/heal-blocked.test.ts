@@ -7,14 +7,10 @@ import type { RewrittenFile } from '@etcd-agent/protocol';
 import { beforeAll, expect, test } from 'vitest';
 import { runAnsible } from '../support/ansible.js';
 import { rotatingEtcdVersion, sleep, type TestNode, waitFor } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
-import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
 import { eventLines, latestEventSequence, readPastRepairs } from '../worlds/loopback/agent-record.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
-
-const sampledTest = testSampler(3);
 
 let world: HealingWorld;
 
@@ -50,65 +46,59 @@ test('a member wiped while healing is paused reports the pause, and rejoins afte
   expect((await world.cluster.must(['events', '-o', 'json'])).stdout).toContain('rejoinDataGone');
 });
 
-sampledTest(
-  "a port conflict is reported with etcd's last log line, and etcd starts once the port is free",
-  async () => {
-    const [node] = await world.followers();
-    await world.round(async () => {
-      const mark = latestEventSequence(node!);
-      const other = createServer((socket) => socket.destroy());
-      // A running agent could restart etcd before the port is taken.
-      node!.pauseAgent();
-      await node!.killEtcd();
-      other.listen(node!.ports.client, '127.0.0.1');
-      await once(other, 'listening');
-      node!.resumeAgent();
-      await waitForEvent(node!, mark, /^waiting etcdCrashes .*next start in .*address already in use/);
-      // The reason for the newest exit may not have been read yet, but no other line is ever quoted.
-      await waitFor(
-        'explain to name the port',
-        async () => {
-          const { stdout } = await world.cluster.must(['explain', node!.name]);
-          expect(stdout).not.toContain('no action needed');
-          expect(stdout).not.toMatch(/last (etcd )?log line(?!.*address already in use)/);
-          return stdout.includes('[portInUse]');
-        },
-        60_000,
-      );
-      await new Promise((resolve) => other.close(resolve));
-    });
-  },
-);
-
-sampledTest(
-  'while healing is paused, status reports an externally edited etcd.conf, and advises a restart once etcd has loaded the edit',
-  async () => {
-    const { cluster } = world;
-    const [node] = await world.followers();
-    const path = join(node!.confDir, 'etcd.conf');
-    await cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'configuration management']);
-    appendFileSync(path, 'ETCD_MAX_TXN_OPS="4321"\n');
-    // This is the only entry, although the agents wrote their files for the repair above.
-    const row = { node: node!.name, path, count: 1, settings: ['ETCD_MAX_TXN_OPS'] };
-    const rows = await rewrittenFiles();
-    expect(rows).toMatchObject([{ ...row, restorePending: true, restartPending: false }]);
-    expect(readFileSync(rows[0]!.copy!, 'utf8')).toBe(readFileSync(path, 'utf8'));
-    expect(eventLines(node!).filter((line) => line.includes(' fileRewritten '))).toEqual([
-      expect.stringContaining('ETCD_MAX_TXN_OPS'),
-    ]);
-
+test("a port conflict is reported with etcd's last log line, and etcd starts once the port is free", async () => {
+  const [node] = await world.followers();
+  await world.round(async () => {
+    const mark = latestEventSequence(node!);
+    const other = createServer((socket) => socket.destroy());
+    // A running agent could restart etcd before the port is taken.
+    node!.pauseAgent();
     await node!.killEtcd();
-    await world.waitUntilHealthy(60_000);
-    const { stdout } = await cluster.must(['status']);
-    expect(stdout).toMatch(/etcd\.conf: .*restart pending \(1 in 24h.*: ETCD_MAX_TXN_OPS$/m);
-    expect(stdout).toMatch(new RegExp(`^ +next: .* restart ${node!.name}$`, 'm'));
-    await cluster.must(['restart', node!.name, '--yes']);
-    expect(await rewrittenFiles()).toMatchObject([{ ...row, restorePending: false, restartPending: false }]);
-    await cluster.must(['heal', 'resume']);
-  },
-);
+    other.listen(node!.ports.client, '127.0.0.1');
+    await once(other, 'listening');
+    node!.resumeAgent();
+    await waitForEvent(node!, mark, /^waiting etcdCrashes .*next start in .*address already in use/);
+    // The reason for the newest exit may not have been read yet, but no other line is ever quoted.
+    await waitFor(
+      'explain to name the port',
+      async () => {
+        const { stdout } = await world.cluster.must(['explain', node!.name]);
+        expect(stdout).not.toContain('no action needed');
+        expect(stdout).not.toMatch(/last (etcd )?log line(?!.*address already in use)/);
+        return stdout.includes('[portInUse]');
+      },
+      60_000,
+    );
+    await new Promise((resolve) => other.close(resolve));
+  });
+});
 
-if (rotatingVariant([false, false, true]) && needs('ansible')) {
+test('while healing is paused, status reports an externally edited etcd.conf, and advises a restart once etcd has loaded the edit', async () => {
+  const { cluster } = world;
+  const [node] = await world.followers();
+  const path = join(node!.confDir, 'etcd.conf');
+  await cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'configuration management']);
+  appendFileSync(path, 'ETCD_MAX_TXN_OPS="4321"\n');
+  // This is the only entry, although the agents wrote their files for the repair above.
+  const row = { node: node!.name, path, count: 1, settings: ['ETCD_MAX_TXN_OPS'] };
+  const rows = await rewrittenFiles();
+  expect(rows).toMatchObject([{ ...row, restorePending: true, restartPending: false }]);
+  expect(readFileSync(rows[0]!.copy!, 'utf8')).toBe(readFileSync(path, 'utf8'));
+  expect(eventLines(node!).filter((line) => line.includes(' fileRewritten '))).toEqual([
+    expect.stringContaining('ETCD_MAX_TXN_OPS'),
+  ]);
+
+  await node!.killEtcd();
+  await world.waitUntilHealthy(60_000);
+  const { stdout } = await cluster.must(['status']);
+  expect(stdout).toMatch(/etcd\.conf: .*restart pending \(1 in 24h.*: ETCD_MAX_TXN_OPS$/m);
+  expect(stdout).toMatch(new RegExp(`^ +next: .* restart ${node!.name}$`, 'm'));
+  await cluster.must(['restart', node!.name, '--yes']);
+  expect(await rewrittenFiles()).toMatchObject([{ ...row, restorePending: false, restartPending: false }]);
+  await cluster.must(['heal', 'resume']);
+});
+
+if (needs('ansible')) {
   test('Ansible rewrites etcd.conf twice, and the agent reports and reverts both changes', async () => {
     const reported = await rewrittenFiles();
     // A repair writes ETCD_INITIAL_CLUSTER in another order than the restored file has.

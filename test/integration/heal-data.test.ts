@@ -5,8 +5,6 @@
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { rotatingEtcdVersion, type TestNode, waitFor } from '../support/index.js';
-import { rotatingSample } from '../support/rotation.js';
-import { testSampler } from '../support/test-sampler.js';
 import { readPastRepairs } from '../worlds/loopback/agent-record.js';
 import { changeMembers, etcdctl, raiseAlarm, withEtcdAdmin } from '../worlds/loopback/etcd-access.js';
 import {
@@ -21,8 +19,6 @@ import {
   wipeDataDir,
 } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
-
-const sampledTest = testSampler(4);
 
 const alarmTimeoutMs = 90_000;
 
@@ -43,7 +39,7 @@ async function assignRoles(role: Role): Promise<readonly [broken: TestNode, othe
   return role === 'leader' ? [second, first] : [first, second];
 }
 
-test.each(rotatingSample<Role>(['leader', 'follower'], 2))(
+test.each<Role>(['leader', 'follower'])(
   'a %s that is wiped and killed rejoins with a new member ID',
   async (role) => {
     const [broken] = await assignRoles(role);
@@ -55,7 +51,7 @@ test.each(rotatingSample<Role>(['leader', 'follower'], 2))(
   },
 );
 
-sampledTest('a follower with a corrupt WAL rejoins, and its data is quarantined', async () => {
+test('a follower with a corrupt WAL rejoins, and its data is quarantined', async () => {
   const [broken] = await assignRoles('follower');
   const oldId = await world.memberId(broken);
   await world.round(() => corruptWal(broken), { repaired: [broken] });
@@ -63,19 +59,16 @@ sampledTest('a follower with a corrupt WAL rejoins, and its data is quarantined'
   expect(world.quarantinesOfLastRepair(broken)).toHaveLength(1);
 });
 
-sampledTest(
-  'a leader with a truncated database rejoins, as does a member without a data directory',
-  async () => {
-    const [cutOff, gone] = await assignRoles('leader');
-    const ids = await Promise.all([cutOff, gone].map((node) => world.memberId(node)));
-    await world.round(() => truncateDb(cutOff), { repaired: [cutOff] });
-    world.expectRepaired(cutOff, 'rejoinCorrupt', ids[0]!);
-    await world.round(() => removeDataDir(gone), { repaired: [gone] });
-    world.expectRepaired(gone, /^rejoin(DataGone|Corrupt)$/, ids[1]!);
-  },
-);
+test('a leader with a truncated database rejoins, as does a member without a data directory', async () => {
+  const [cutOff, gone] = await assignRoles('leader');
+  const ids = await Promise.all([cutOff, gone].map((node) => world.memberId(node)));
+  await world.round(() => truncateDb(cutOff), { repaired: [cutOff] });
+  world.expectRepaired(cutOff, 'rejoinCorrupt', ids[0]!);
+  await world.round(() => removeDataDir(gone), { repaired: [gone] });
+  world.expectRepaired(gone, /^rejoin(DataGone|Corrupt)$/, ids[1]!);
+});
 
-sampledTest('a follower that is removed with etcdctl rejoins', async () => {
+test('a follower that is removed with etcdctl rejoins', async () => {
   const [removed, other] = await assignRoles('follower');
   const oldId = await world.memberId(removed);
   await world.round(() => changeMembers(world.cluster, other, 'remove', oldId), { repaired: [removed] });
@@ -115,7 +108,7 @@ test('a leader with a diverged store rejoins, and the CORRUPT alarm is cleared',
   expect(read).toEqual({ kind: 'found', value: 'value-to-be-changed' });
 });
 
-sampledTest('a leader rejoins after its data is replaced with an older copy and it is killed', async () => {
+test('a leader rejoins after its data is replaced with an older copy and it is killed', async () => {
   const [broken] = await assignRoles('leader');
   const oldId = await world.memberId(broken);
   const older = copyLiveDataDir(broken);

@@ -5,7 +5,6 @@
  */
 import { beforeAll, expect, test } from 'vitest';
 import { rotatingEtcdVersion, sleep, type TestNode, waitFor } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { eventLines, latestEventSequence, readPastRepairs } from '../worlds/loopback/agent-record.js';
 import { suspendEtcd, wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -19,20 +18,19 @@ beforeAll(async () => {
   return () => world.close();
 });
 
-if (rotatingVariant([false, false, true, false]))
-  test('the leader and a follower both rejoin after being wiped simultaneously', async () => {
-    const [first, second] = world.nodes as [TestNode, TestNode];
-    await world.makeLeader(second);
-    const ids = await Promise.all([first, second].map((node) => world.memberId(node)));
-    await world.round(
-      async () => {
-        await Promise.all([wipeDataDir(first, 'killed'), wipeDataDir(second, 'killed')]);
-      },
-      { repaired: [first, second], withinMs: 90_000 },
-    );
-    world.expectRepaired(first, 'rejoinDataGone', ids[0]!);
-    world.expectRepaired(second, 'rejoinDataGone', ids[1]!);
-  });
+test('the leader and a follower both rejoin after being wiped simultaneously', async () => {
+  const [first, second] = world.nodes as [TestNode, TestNode];
+  await world.makeLeader(second);
+  const ids = await Promise.all([first, second].map((node) => world.memberId(node)));
+  await world.round(
+    async () => {
+      await Promise.all([wipeDataDir(first, 'killed'), wipeDataDir(second, 'killed')]);
+    },
+    { repaired: [first, second], withinMs: 90_000 },
+  );
+  world.expectRepaired(first, 'rejoinDataGone', ids[0]!);
+  world.expectRepaired(second, 'rejoinDataGone', ids[1]!);
+});
 
 test('a wiped member is repaired without removing another member that is temporarily unresponsive', async () => {
   const [broken, unreachable] = world.nodes as [TestNode, TestNode];

@@ -4,8 +4,6 @@
  */
 import { beforeAll, expect, test } from 'vitest';
 import { rotatingEtcdVersion, seededRandom, waitFor } from '../support/index.js';
-import { rotatingSample, rotatingVariant } from '../support/rotation.js';
-import { testSampler } from '../support/test-sampler.js';
 import { readPastRepairs, readRepairJournal } from '../worlds/loopback/agent-record.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -15,8 +13,6 @@ import {
   injectFaultsAtRandom,
   type KillTarget,
 } from '../worlds/loopback/repair-faults.js';
-
-const sampledTest = testSampler(4);
 
 /** In order. Polling can miss a short stage, so any later stage also counts as reached. */
 const stages = ['removing', 'quarantining', 'adding', 'added', 'joining', 'promoting', 'finishing'];
@@ -29,7 +25,7 @@ beforeAll(async () => {
   return () => world.close();
 });
 
-test.each(rotatingSample<KillTarget>(['agent and etcd', 'agent'], 2))(
+test.each<KillTarget>(['agent and etcd', 'agent'])(
   'a wiped leader rejoins without losing writes, with its %s killed at every repair stage',
   async (victim) => {
     const leader = world.nodes[1]!;
@@ -50,8 +46,7 @@ test.each(rotatingSample<KillTarget>(['agent and etcd', 'agent'], 2))(
   },
 );
 
-const seeds =
-  process.env.ETCD_AGENT_TEST_SEEDS?.split(',').map(Number) ?? rotatingVariant<number[]>([[], [], [], [1]]);
+const seeds = process.env.ETCD_AGENT_TEST_SEEDS?.split(',').map(Number) ?? [1];
 test.each(seeds)(
   'a wiped member rejoins without losing writes despite random kills during its repair (seed %i)',
   async (seed) => {
@@ -70,25 +65,22 @@ test.each(seeds)(
 );
 
 for (const stage of ['added', 'removing'])
-  sampledTest(
-    `if an operator replaces a member while its agent is suspended mid-repair (stage ${stage}), the node ends with one healthy member`,
-    async () => {
-      const node = world.nodes[0]!;
-      await world.round(async () => {
-        await wipeDataDir(node, 'killed');
-        const reached = stages.slice(stages.indexOf(stage));
-        await waitFor(
-          `the stage ${stage}`,
-          () => reached.includes(readRepairJournal(node)?.stage ?? ''),
-          30_000,
-          1,
-        );
-        node.pauseAgent();
-        await replaceManually(world, node);
-        node.resumeAgent();
-      });
-    },
-  );
+  test(`if an operator replaces a member while its agent is suspended mid-repair (stage ${stage}), the node ends with one healthy member`, async () => {
+    const node = world.nodes[0]!;
+    await world.round(async () => {
+      await wipeDataDir(node, 'killed');
+      const reached = stages.slice(stages.indexOf(stage));
+      await waitFor(
+        `the stage ${stage}`,
+        () => reached.includes(readRepairJournal(node)?.stage ?? ''),
+        30_000,
+        1,
+      );
+      node.pauseAgent();
+      await replaceManually(world, node);
+      node.resumeAgent();
+    });
+  });
 
 test('if an operator replaces a member while its idle agent is suspended, the resumed agent accepts it and starts no repair', async () => {
   const node = world.nodes[1]!;

@@ -3,13 +3,10 @@
  */
 import { beforeAll, expect, test } from 'vitest';
 import { rotatingEtcdVersion, sleep, waitFor } from '../support/index.js';
-import { testSampler } from '../support/test-sampler.js';
 import { eventLines, latestEventSequence, readPastRepairs } from '../worlds/loopback/agent-record.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
 import type { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { NetworkPartitions } from '../worlds/loopback/partitions.js';
-
-const sampledTest = testSampler(3);
 
 let partitions: NetworkPartitions;
 let world: HealingWorld;
@@ -45,45 +42,37 @@ test('an isolated leader triggers no action, the majority accepts writes, and th
   expect(acted).toEqual([]);
 });
 
-sampledTest(
-  'a member behind a one-way partition is not replaced, and recovers with the network',
-  async () => {
-    const [node] = await world.followers();
-    const others = world.nodes.filter((each) => each !== node);
-    const id = await world.memberId(node!);
-    await world.round(async () => {
-      partitions.cut([node!], others);
-      await sleep(partitionMs);
-      partitions.healAll();
-    });
-    expect(await world.memberId(node!)).toBe(id);
-    expect(world.nodes.flatMap((each) => readPastRepairs(each))).toEqual([]);
-  },
-);
+test('a member behind a one-way partition is not replaced, and recovers with the network', async () => {
+  const [node] = await world.followers();
+  const others = world.nodes.filter((each) => each !== node);
+  const id = await world.memberId(node!);
+  await world.round(async () => {
+    partitions.cut([node!], others);
+    await sleep(partitionMs);
+    partitions.healAll();
+  });
+  expect(await world.memberId(node!)).toBe(id);
+  expect(world.nodes.flatMap((each) => readPastRepairs(each))).toEqual([]);
+});
 
-sampledTest(
-  'an isolated, wiped member reports that it waits for quorum, and rejoins after the partition',
-  async () => {
-    const [node] = await world.followers();
-    const others = world.nodes.filter((each) => each !== node);
-    const oldId = await world.memberId(node!);
-    const mark = latestEventSequence(node!);
-    await world.round(
-      async () => {
-        partitions.isolate(node!);
-        await wipeDataDir(node!, 'killed');
-        await waitFor('the waiting event', () =>
-          eventLines(node!, mark).some((line) => /^waiting rejoin.* quorum: /.test(line)),
-        );
-        await sleep(3_000);
-        expect(eventLines(node!, mark).filter((line) => /^decided/.test(line))).toEqual([]);
-        expect((await waitFor('a member list', () => world.list(others))).map(({ id }) => id)).toContain(
-          oldId,
-        );
-        partitions.healAll();
-      },
-      { repaired: [node!] },
-    );
-    world.expectRepaired(node!, 'rejoinDataGone', oldId);
-  },
-);
+test('an isolated, wiped member reports that it waits for quorum, and rejoins after the partition', async () => {
+  const [node] = await world.followers();
+  const others = world.nodes.filter((each) => each !== node);
+  const oldId = await world.memberId(node!);
+  const mark = latestEventSequence(node!);
+  await world.round(
+    async () => {
+      partitions.isolate(node!);
+      await wipeDataDir(node!, 'killed');
+      await waitFor('the waiting event', () =>
+        eventLines(node!, mark).some((line) => /^waiting rejoin.* quorum: /.test(line)),
+      );
+      await sleep(3_000);
+      expect(eventLines(node!, mark).filter((line) => /^decided/.test(line))).toEqual([]);
+      expect((await waitFor('a member list', () => world.list(others))).map(({ id }) => id)).toContain(oldId);
+      partitions.healAll();
+    },
+    { repaired: [node!] },
+  );
+  world.expectRepaired(node!, 'rejoinDataGone', oldId);
+});

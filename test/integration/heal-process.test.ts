@@ -17,8 +17,6 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
-import { testSampler } from '../support/test-sampler.js';
 import { eventLines, latestEventSequence, readPastRepairs } from '../worlds/loopback/agent-record.js';
 import { changeMembers, etcdctl, raiseAlarm, withEtcdAdmin } from '../worlds/loopback/etcd-access.js';
 import {
@@ -33,8 +31,6 @@ import {
   type FaultRoundResult,
   HealingWorld,
 } from '../worlds/loopback/healing-world.js';
-
-const sampledTest = testSampler(6);
 
 const version = rotatingEtcdVersion('3.7.5');
 let world: HealingWorld;
@@ -52,40 +48,41 @@ test('a killed follower and a killed leader are restarted with the same member I
   });
 });
 
-const hungRole = rotatingVariant(['leader', 'follower', 'leader']);
+test('a leader that hangs is restarted', () => expectRestartAfterHang('leader'));
 
-test(`a ${hungRole} that hangs is restarted`, async () => {
+test('a follower that hangs is restarted', { tags: 'extended' }, () => expectRestartAfterHang('follower'));
+
+async function expectRestartAfterHang(hungRole: 'leader' | 'follower'): Promise<void> {
   const [follower, leader] = world.nodes;
   await world.makeLeader(leader!);
   const node = hungRole === 'leader' ? leader! : follower!;
   const { events } = await roundWithoutRepair(() => suspendEtcd(node));
   expect(events[node.name]!.join('\n')).toContain('done unhang restartEtcd');
-});
+}
 
 // Older versions retain 5,000 log entries for a joining member, so they would send no snapshot here.
 if (/^3\.[67]\./.test(version)) {
-  sampledTest(
-    'a wiped member that catches up from a raft snapshot rejoins without a publish timeout',
-    async () => {
-      const [node, other] = world.nodes as [TestNode, TestNode, TestNode];
-      const id = await world.memberId(node);
-      await withEtcdAdmin(world.cluster, other, async (admin) => {
-        for (let round = 0; round < 30; round += 1)
-          await Promise.all(Array.from({ length: 50 }, (_, key) => admin.put(`filler${key}`, `${round}`)));
-      });
-      // No client writes, so the leader sends its snapshot when it has the new member's name to replicate.
-      const repairs = readPastRepairs(node).length;
-      await wipeDataDir(node, 'killed');
-      await world.withEventsOnFailure(
-        waitFor('the repair', () => readPastRepairs(node).length > repairs, 60_000, 100),
-      );
-      await world.waitUntilHealthy(60_000);
-      world.expectRepaired(node, 'rejoinDataGone', id);
-      const log = node.read('agent', 'etcd.log');
-      expect(log).toContain('"applied snapshot"');
-      expect(log).not.toContain('failed to publish local member');
-    },
-  );
+  test('a wiped member that catches up from a raft snapshot rejoins without a publish timeout', {
+    tags: 'extended',
+  }, async () => {
+    const [node, other] = world.nodes as [TestNode, TestNode, TestNode];
+    const id = await world.memberId(node);
+    await withEtcdAdmin(world.cluster, other, async (admin) => {
+      for (let round = 0; round < 30; round += 1)
+        await Promise.all(Array.from({ length: 50 }, (_, key) => admin.put(`filler${key}`, `${round}`)));
+    });
+    // No client writes, so the leader sends its snapshot when it has the new member's name to replicate.
+    const repairs = readPastRepairs(node).length;
+    await wipeDataDir(node, 'killed');
+    await world.withEventsOnFailure(
+      waitFor('the repair', () => readPastRepairs(node).length > repairs, 60_000, 100),
+    );
+    await world.waitUntilHealthy(60_000);
+    world.expectRepaired(node, 'rejoinDataGone', id);
+    const log = node.read('agent', 'etcd.log');
+    expect(log).toContain('"applied snapshot"');
+    expect(log).not.toContain('failed to publish local member');
+  });
 }
 
 test('a deleted etcd configuration directory is restored with identical files', async () => {
@@ -101,7 +98,9 @@ test('a deleted etcd configuration directory is restored with identical files', 
   expect(events[node.name]!.join('\n')).toContain('done restoreFiles');
 });
 
-sampledTest('a learner or voter that is added but never started is removed by a single agent', async () => {
+test('a learner or voter that is added but never started is removed by a single agent', {
+  tags: 'extended',
+}, async () => {
   const [port] = await freePorts(1);
   for (const more of version === '3.3.25' ? [[]] : [['--learner'], []]) {
     const { events } = await roundWithoutRepair(async () => {
@@ -113,67 +112,65 @@ sampledTest('a learner or voter that is added but never started is removed by a 
   }
 });
 
-sampledTest(
-  'NOSPACE triggers no repair, and a member wiped during the alarm rejoins without clearing it',
-  async () => {
-    const [node, other] = world.nodes;
-    const id = await world.memberId(node!);
-    const mark = latestEventSequence(other!);
-    const repairs = readPastRepairs(node!).length;
-    await raiseAlarm(world.cluster, other!, 'NOSPACE', id);
-    await waitFor(
-      'the waiting event',
-      () => eventLines(other!, mark).some((line) => /^waiting noSpace .*NOSPACE/.test(line)),
-      90_000,
-    );
-    expect(readPastRepairs(node!)).toHaveLength(repairs);
-    await wipeDataDir(node!, 'killed');
-    await world.withEventsOnFailure(
-      waitFor('the repair', () => readPastRepairs(node!).length > repairs, 60_000, 100),
-    );
-    await world.waitUntilHealthy(60_000);
-    expect(await world.admin(other!).alarms()).toEqual([{ memberId: id, type: 'NOSPACE' }]);
-    await etcdctl(world.cluster, other!, ['alarm', 'disarm']);
-  },
-);
+test('NOSPACE triggers no repair, and a member wiped during the alarm rejoins without clearing it', {
+  tags: 'extended',
+}, async () => {
+  const [node, other] = world.nodes;
+  const id = await world.memberId(node!);
+  const mark = latestEventSequence(other!);
+  const repairs = readPastRepairs(node!).length;
+  await raiseAlarm(world.cluster, other!, 'NOSPACE', id);
+  await waitFor(
+    'the waiting event',
+    () => eventLines(other!, mark).some((line) => /^waiting noSpace .*NOSPACE/.test(line)),
+    90_000,
+  );
+  expect(readPastRepairs(node!)).toHaveLength(repairs);
+  await wipeDataDir(node!, 'killed');
+  await world.withEventsOnFailure(
+    waitFor('the repair', () => readPastRepairs(node!).length > repairs, 60_000, 100),
+  );
+  await world.waitUntilHealthy(60_000);
+  expect(await world.admin(other!).alarms()).toEqual([{ memberId: id, type: 'NOSPACE' }]);
+  await etcdctl(world.cluster, other!, ['alarm', 'disarm']);
+});
 
-sampledTest(
-  'if authentication denies the agents access, a wiped member rejoins only after they get a role',
-  async () => {
-    const [node, other] = world.nodes as [TestNode, TestNode, TestNode];
-    const query = (...args: string[]) => etcdctl(world.cluster, other, args);
-    const id = await world.memberId(node);
-    // Simulate agents set up by an older coordinator, which have no client certificates of their own.
-    for (const { stateDir } of world.nodes) rmSync(join(stateDir, 'certificates', 'etcd-client.pem'));
-    for (const args of ['user add root:x', 'role add root', 'user grant-role root root', 'auth enable'])
-      await query(...args.split(' '));
-    const mark = latestEventSequence(node);
-    try {
-      const hasReported = (rule: string) => () =>
-        eventLines(node, mark).some((line) => line.startsWith(`waiting ${rule} `));
-      await world.withEventsOnFailure(waitFor('the accessDenied event', hasReported('accessDenied')));
-      await wipeDataDir(node, 'killed');
-      await world.withEventsOnFailure(
-        waitFor('the repair to be reported as waiting', hasReported('rejoinDataGone')),
-      );
-      await sleep(2_000);
-      const newEvents = eventLines(node, mark);
-      expect(newEvents.filter((line) => /^(decided|done|failed) /.test(line))).toEqual([]);
-      expect(newEvents.join('\n')).not.toContain('quorumLost');
-      expect((await waitFor('the members', () => world.list([other]))).map((member) => member.id)).toContain(
-        id,
-      );
-      const grantAgentRole = async () => {
-        await query('user', 'add', ...(version === '3.3.25' ? ['etcd:unknown'] : ['etcd', '--no-password']));
-        await query('user', 'grant-role', 'etcd', 'root');
-      };
-      await world.round(grantAgentRole, { repaired: [node] });
-      world.expectRepaired(node, 'rejoinDataGone', id);
-    } finally {
-      await query('auth', 'disable');
-    }
-  },
-);
+test('if authentication denies the agents access, a wiped member rejoins only after they get a role', {
+  tags: 'extended',
+}, async () => {
+  const [node, other] = world.nodes as [TestNode, TestNode, TestNode];
+  const query = (...args: string[]) => etcdctl(world.cluster, other, args);
+  const id = await world.memberId(node);
+  // Simulate agents set up by an older coordinator, which have no client certificates of their own.
+  for (const { stateDir } of world.nodes) rmSync(join(stateDir, 'certificates', 'etcd-client.pem'));
+  for (const args of ['user add root:x', 'role add root', 'user grant-role root root', 'auth enable'])
+    await query(...args.split(' '));
+  const mark = latestEventSequence(node);
+  try {
+    const hasReported = (rule: string) => () =>
+      eventLines(node, mark).some((line) => line.startsWith(`waiting ${rule} `));
+    await world.withEventsOnFailure(waitFor('the accessDenied event', hasReported('accessDenied')));
+    await wipeDataDir(node, 'killed');
+    await world.withEventsOnFailure(
+      waitFor('the repair to be reported as waiting', hasReported('rejoinDataGone')),
+    );
+    await sleep(2_000);
+    const newEvents = eventLines(node, mark);
+    expect(newEvents.filter((line) => /^(decided|done|failed) /.test(line))).toEqual([]);
+    expect(newEvents.join('\n')).not.toContain('quorumLost');
+    expect((await waitFor('the members', () => world.list([other]))).map((member) => member.id)).toContain(
+      id,
+    );
+    const grantAgentRole = async () => {
+      await query('user', 'add', ...(version === '3.3.25' ? ['etcd:unknown'] : ['etcd', '--no-password']));
+      await query('user', 'grant-role', 'etcd', 'root');
+    };
+    await world.round(grantAgentRole, { repaired: [node] });
+    world.expectRepaired(node, 'rejoinDataGone', id);
+  } finally {
+    await query('auth', 'disable');
+  }
+});
 
 test('a member whose store silently diverges is detected and rejoins, and healthy members can restart', async () => {
   await world.waitForVotes();
@@ -219,9 +216,7 @@ test("the agent neither starts etcd on another cluster's data nor moves it, and 
   });
 });
 
-const fillsDisk = rotatingVariant([false, true, false]);
-
-test(`a new empty disk is used only after accept-disk${fillsDisk ? ', and low space on it is reported' : ''}`, async (context) => {
+test('a new empty disk is used only after accept-disk, and low space on it is reported', async (context) => {
   const node = world.nodes[0]!;
   const [, other] = world.nodes;
   const oldId = await world.memberId(node);
@@ -241,7 +236,7 @@ test(`a new empty disk is used only after accept-disk${fillsDisk ? ', and low sp
     const accept = ['node', 'accept-disk', node.name];
     await world.round(async () => void (await world.cluster.must(accept)), { repaired: [node] });
     world.expectRepaired(node, 'rejoinDataGone', oldId);
-    if (fillsDisk) await reportsLowSpaceAndCrashes(node, disk);
+    await reportsLowSpaceAndCrashes(node, disk);
   } finally {
     // Unmounting destroys this member's data, so this test must run last.
     await powerOff(node);

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { rotatingEtcdVersion, sleep, type TestNode, waitFor } from '../support/index.js';
 import { problemsOf } from '../support/problems.js';
-import { runsCase } from '../support/rotating-cases.js';
 import { eventLines, latestEventSequence } from '../worlds/loopback/agent-record.js';
 import {
   copyDisk,
@@ -141,24 +140,24 @@ test('a member with a corrupt WAL is not started while the only other copy of re
 });
 
 // This test runs last, because it leaves an agent with a shortened timer.
-if (runsCase('partialPowerLoss')) {
-  test('after two of three hosts lose power, the first to return waits for the other before it starts etcd', async () => {
-    const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
-    const ids = await Promise.all(world.nodes.map((node) => world.memberId(node)));
-    const mark = latestEventSequence(third);
-    await world.round(async () => {
-      await Promise.all([powerOff(first), powerOff(second)]);
-      await world.waitForExplanation(third, 'can only start etcd');
-      await sleep(quietMs);
-      expect(eventLines(third, mark).filter((line) => !line.startsWith('waiting'))).toEqual([]);
-      const beforeStart = latestEventSequence(first);
-      const startedAt = performance.now();
-      await first.startAgent({ ETCD_AGENT_TEST_TIMERS: 'someUnaskedMsMax=15000' });
-      await waitFor('quorum', async () => (await world.list([third])) !== undefined, 90_000);
-      expect(performance.now() - startedAt).toBeGreaterThan(14_000);
-      expect(eventLines(first, beforeStart).join('\n')).toContain(`still waiting for ${second.name}, which`);
-      await second.startAgent();
-    });
-    expect(await Promise.all(world.nodes.map((node) => world.memberId(node)))).toEqual(ids);
+test('after two of three hosts lose power, the first to return waits for the other before it starts etcd', {
+  tags: 'extended',
+}, async () => {
+  const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
+  const ids = await Promise.all(world.nodes.map((node) => world.memberId(node)));
+  const mark = latestEventSequence(third);
+  await world.round(async () => {
+    await Promise.all([powerOff(first), powerOff(second)]);
+    await world.waitForExplanation(third, 'can only start etcd');
+    await sleep(quietMs);
+    expect(eventLines(third, mark).filter((line) => !line.startsWith('waiting'))).toEqual([]);
+    const beforeStart = latestEventSequence(first);
+    const startedAt = performance.now();
+    await first.startAgent({ ETCD_AGENT_TEST_TIMERS: 'someUnaskedMsMax=15000' });
+    await waitFor('quorum', async () => (await world.list([third])) !== undefined, 90_000);
+    expect(performance.now() - startedAt).toBeGreaterThan(14_000);
+    expect(eventLines(first, beforeStart).join('\n')).toContain(`still waiting for ${second.name}, which`);
+    await second.startAgent();
   });
-}
+  expect(await Promise.all(world.nodes.map((node) => world.memberId(node)))).toEqual(ids);
+});

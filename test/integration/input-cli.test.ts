@@ -17,7 +17,6 @@ import {
   type TestCluster,
   testCluster,
 } from '../support/index.js';
-import { rotatingSample } from '../support/rotation.js';
 
 let cluster: TestCluster;
 
@@ -47,28 +46,20 @@ describe('the command line', () => {
     expect(outcome.stderr).toMatch(/^Usage: coordinator /);
   });
 
-  it.each(
-    rotatingSample(
-      [
-        [['frobnicate'], /^error: unknown command 'frobnicate'$/m],
-        [['bootstrap', '--frob'], /^error: unknown option '--frob'$/m],
-        [['member', 'frob'], /^error: unknown command 'frob'$/m],
-        [['token'], /^error: missing required argument 'node'$/m],
-        [['init'], /^error: required option '-f, --file <file>' not specified$/m],
-        [['-o', 'xml', 'status'], /'xml' is invalid\. Allowed choices are table, json, yaml\.$/m],
-        [
-          ['token', 'etcd0', '--ttl', '3y'],
-          /'3y' is invalid\. Expected a duration such as 90s, 30m or 24h\.$/m,
-        ],
-        [['bootstrap', '--timeout', '0s'], /'0s' is invalid/m],
-        [['heal', 'pause', '--for', '1h'], /^error: required option '--reason <text>' not specified$/m],
-        [['events', '--since', 'yesterday'], /'yesterday' is invalid/m],
-        [['apply'], /^error: required option '-f, --file <file>' not specified$/m],
-        [['member', 'remove'], /^error: missing required argument 'node'$/m],
-      ] as const,
-      4,
-    ),
-  )('%j exits 2 with the reason and a pointer to --help', async (args, line) => {
+  it.each([
+    [['frobnicate'], /^error: unknown command 'frobnicate'$/m],
+    [['bootstrap', '--frob'], /^error: unknown option '--frob'$/m],
+    [['member', 'frob'], /^error: unknown command 'frob'$/m],
+    [['token'], /^error: missing required argument 'node'$/m],
+    [['init'], /^error: required option '-f, --file <file>' not specified$/m],
+    [['-o', 'xml', 'status'], /'xml' is invalid\. Allowed choices are table, json, yaml\.$/m],
+    [['token', 'etcd0', '--ttl', '3y'], /'3y' is invalid\. Expected a duration such as 90s, 30m or 24h\.$/m],
+    [['bootstrap', '--timeout', '0s'], /'0s' is invalid/m],
+    [['heal', 'pause', '--for', '1h'], /^error: required option '--reason <text>' not specified$/m],
+    [['events', '--since', 'yesterday'], /'yesterday' is invalid/m],
+    [['apply'], /^error: required option '-f, --file <file>' not specified$/m],
+    [['member', 'remove'], /^error: missing required argument 'node'$/m],
+  ] as const)('%j exits 2 with the reason and a pointer to --help', async (args, line) => {
     const outcome = await coordinator(args);
     expectFailure(outcome, 2, line, /--help for usage/);
   });
@@ -108,29 +99,24 @@ describe('the command line', () => {
     );
   });
 
-  it.each(
-    rotatingSample(
-      [
-        'status',
-        'check',
-        'bootstrap',
-        'health',
-        'env',
-        'token etcd0',
-        'member list',
-        'member remove etcd0',
-        'member replace etcd0',
-        'node accept-disk etcd0',
-        'heal status',
-        'heal resume',
-        'events',
-        'events --follow',
-        'explain etcd0',
-        'state export f',
-      ],
-      6,
-    ),
-  )('%s without a state directory suggests apply --converge and exits 2', async (command) => {
+  it.each([
+    'status',
+    'check',
+    'bootstrap',
+    'health',
+    'env',
+    'token etcd0',
+    'member list',
+    'member remove etcd0',
+    'member replace etcd0',
+    'node accept-disk etcd0',
+    'heal status',
+    'heal resume',
+    'events',
+    'events --follow',
+    'explain etcd0',
+    'state export f',
+  ])('%s without a state directory suggests apply --converge and exits 2', async (command) => {
     const outcome = await coordinator(['--state', join(cluster.dir, 'nowhere'), ...command.split(' ')]);
     expectFailure(
       outcome,

@@ -10,7 +10,6 @@ import {
   type ProgramOutcome,
   waitFor,
 } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { damageDatabase } from '../worlds/damage/page-faults.js';
 import { continuousBackupYaml, waitMs } from '../worlds/history/archived-cluster.js';
@@ -136,37 +135,36 @@ describe.runIf(needs('root', 'kube-apiserver'))('kube-apiserver', { timeout: lif
     await world.expectWritesAndCompaction();
   });
 
-  if (rotatingVariant([false, false, false, true, false, false]))
-    test("gets a namespace's deleted objects back after a compaction, through the undo that data log prints", async () => {
-      const { dir } = world;
-      const json = async (script: string) => JSON.parse((await world.must(script)).stdout);
-      const { stdout: topology } = await world.must('coordinator topology');
-      writeFileSync(
-        join(dir, 'cluster.yaml'),
-        topology.replace(/^snapshots:.*\n( .*\n)*/m, '') + continuousBackupYaml,
-      );
-      await world.must('coordinator apply -f cluster.yaml --yes');
-      const isArchiving = async () =>
-        (await json('coordinator snapshot list -o json || true')).recoverable.length >= 3;
-      await waitFor('a recovery window on every node', isArchiving, waitMs, 5_000);
+  test("gets a namespace's deleted objects back after a compaction, through the undo that data log prints", async () => {
+    const { dir } = world;
+    const json = async (script: string) => JSON.parse((await world.must(script)).stdout);
+    const { stdout: topology } = await world.must('coordinator topology');
+    writeFileSync(
+      join(dir, 'cluster.yaml'),
+      topology.replace(/^snapshots:.*\n( .*\n)*/m, '') + continuousBackupYaml,
+    );
+    await world.must('coordinator apply -f cluster.yaml --yes');
+    const isArchiving = async () =>
+      (await json('coordinator snapshot list -o json || true')).recoverable.length >= 3;
+    await waitFor('a recovery window on every node', isArchiving, waitMs, 5_000);
 
-      const path = '/api/v1/namespaces/shop/configmaps';
-      const objects = async () => {
-        const items: { metadata: object }[] = (await json(`api ${path} --retry 5`)).items;
-        return items.map((item) => ({ ...item, metadata: { ...item.metadata, resourceVersion: undefined } }));
-      };
-      await world.must(`api /api/v1/namespaces -d '{"metadata":{"name":"shop"}}'
+    const path = '/api/v1/namespaces/shop/configmaps';
+    const objects = async () => {
+      const items: { metadata: object }[] = (await json(`api ${path} --retry 5`)).items;
+      return items.map((item) => ({ ...item, metadata: { ...item.metadata, resourceVersion: undefined } }));
+    };
+    await world.must(`api /api/v1/namespaces -d '{"metadata":{"name":"shop"}}'
       for n in $(seq 8); do api ${path} -d '{"metadata":{"name":"item-'$n'"},"data":{"price":"'$n'"}}'; done`);
-      const before = await objects();
-      expect(before).toHaveLength(8);
-      await world.must(`api ${path} -X DELETE`);
-      await world.expectWritesAndCompaction();
-      expect(await objects()).toEqual([]);
+    const before = await objects();
+    expect(before).toHaveLength(8);
+    await world.must(`api ${path} -X DELETE`);
+    await world.expectWritesAndCompaction();
+    expect(await objects()).toEqual([]);
 
-      const log = await world.must('coordinator data log /registry/configmaps/shop/');
-      expectExit(log, 0, 'to undo the delete of configmap/shop/item-');
-      await world.must(`${/^to undo [^:]+: (.* data restore .* --deleted .*)$/m.exec(log.stderr)![1]} --yes`);
-      expect(await objects()).toEqual(before);
-      await world.expectWritesAndCompaction();
-    });
+    const log = await world.must('coordinator data log /registry/configmaps/shop/');
+    expectExit(log, 0, 'to undo the delete of configmap/shop/item-');
+    await world.must(`${/^to undo [^:]+: (.* data restore .* --deleted .*)$/m.exec(log.stderr)![1]} --yes`);
+    expect(await objects()).toEqual(before);
+    await world.expectWritesAndCompaction();
+  });
 });

@@ -4,8 +4,6 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { expectExit, type RunningProgram, sleep } from '../support/index.js';
 import { repoRoot } from '../support/programs.js';
-import { rotatingSample } from '../support/rotation.js';
-import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
 import { waitMs } from '../worlds/history/archived-cluster.js';
 import {
@@ -18,8 +16,6 @@ import {
 import { kubeadmBinary, kubernetesVersion } from '../worlds/kubernetes/binary.js';
 import { ControlPlane } from '../worlds/kubernetes/control-plane.js';
 import { crdManifest, manifest, password, serviceManifest } from '../worlds/kubernetes/manifests.js';
-
-const sampledTest = testSampler(4);
 
 /** `data log` joins deletions that are up to 5 s apart, and samples the time. */
 const separationMs = 8_000;
@@ -165,7 +161,7 @@ describe.runIf(hasTools)('Kubernetes', () => {
     expect(stderr).toContain('to undo the delete of service/edge/gateway at');
   });
 
-  sampledTest('one undo restores a StatefulSet with the claim that it owns', async () => {
+  test('one undo restores a StatefulSet with the claim that it owns', { tags: 'extended' }, async () => {
     await remember('queue');
     const revision = await deleteSeparately(`kubectl delete sts broker -n queue
       ${untilGone('-n queue pvc,pods,controllerrevisions')}`);
@@ -173,7 +169,7 @@ describe.runIf(hasTools)('Kubernetes', () => {
     await expectRestored('queue');
   });
 
-  sampledTest('one undo reverts a prune', async () => {
+  test('one undo reverts a prune', { tags: 'extended' }, async () => {
     await remember('gitops');
     const revision =
       await deleteSeparately(`kubectl apply --validate=false -n gitops -f truncated.yaml --prune -l source=git
@@ -182,9 +178,10 @@ describe.runIf(hasTools)('Kubernetes', () => {
     await expectRestored('gitops');
   });
 
-  test.each(rotatingSample(helmDrivers, 2))(
-    'helm upgrade works after the undo of helm uninstall, with records in a %s',
-    async (driver) => {
+  for (const driver of helmDrivers)
+    test(`helm upgrade works after the undo of helm uninstall, with records in a ${driver}`, {
+      tags: driver === 'secret' ? [] : 'extended',
+    }, async () => {
       const namespace = `helm-${driver}`;
       const helm = `export HELM_DRIVER=${driver}; helm -n ${namespace}`;
       await remember(namespace, 'clusterroles,clusterrolebindings');
@@ -197,8 +194,7 @@ describe.runIf(hasTools)('Kubernetes', () => {
       expect(await output(`${helm} history wiki`)).toBe(history);
       await plane.must(`${helm} upgrade wiki ./chart`);
       expect(await output(`kubectl get cm wiki -n ${namespace} -o jsonpath={.data.version}`)).toBe('3');
-    },
-  );
+    });
 
   test('a release from before encryption returns as deployed after a long uninstall, also by name', async () => {
     await remember('legacy');
@@ -284,7 +280,9 @@ describe.runIf(hasTools)('Kubernetes', () => {
     await expectRestored('edge');
   });
 
-  sampledTest('--crd alone finds the latest deletion in the archive, and restores the CRD too', async () => {
+  test('--crd alone finds the latest deletion in the archive, and restores the CRD too', {
+    tags: 'extended',
+  }, async () => {
     await plane.must('kubectl create -n bank cm obsolete');
     await deleteSeparately(`kubectl delete -n bank crd/databases.example.com cm/obsolete
       ${untilGone('-n bank secret/ledger cm/ledger')}`);
@@ -295,38 +293,35 @@ describe.runIf(hasTools)('Kubernetes', () => {
     await expectRestored('bank');
   });
 
-  sampledTest(
-    'a prefix restore fails until an object that was marked before a compaction is restored as advised',
-    async () => {
-      await plane.create([
-        manifest('ConfigMap', 'name: pair-guarded, finalizers: [example.com/cleanup]'),
-        manifest('ConfigMap', 'name: pair-plain'),
-      ]);
-      const prefix = '/registry/configmaps/default/pair-';
-      // The advice names a whole second, which must be after the creation.
-      await plane.eventually(
-        `coordinator data restore ${prefix}guarded --until @$(($(date +%s) - 2)) --dry-run`,
-      );
-      await plane.must('kubectl delete cm pair-guarded --wait=false');
-      await compact();
-      const first = (await plane.revision()) + 1;
-      await plane.must(`kubectl delete cm pair-plain
+  test('a prefix restore fails until an object that was marked before a compaction is restored as advised', {
+    tags: 'extended',
+  }, async () => {
+    await plane.create([
+      manifest('ConfigMap', 'name: pair-guarded, finalizers: [example.com/cleanup]'),
+      manifest('ConfigMap', 'name: pair-plain'),
+    ]);
+    const prefix = '/registry/configmaps/default/pair-';
+    // The advice names a whole second, which must be after the creation.
+    await plane.eventually(
+      `coordinator data restore ${prefix}guarded --until @$(($(date +%s) - 2)) --dry-run`,
+    );
+    await plane.must('kubectl delete cm pair-guarded --wait=false');
+    await compact();
+    const first = (await plane.revision()) + 1;
+    await plane.must(`kubectl delete cm pair-plain
       kubectl patch cm pair-guarded -p '{"metadata":{"finalizers":null}}'`);
-      const last = await plane.revision();
-      const undo = `coordinator data restore ${prefix} --deleted ${first}-${last} --yes`;
-      const partial = await plane.run(undo);
-      expectExit(partial, 1);
-      expect(partial.stdout).toMatch(/1 key restored.*; 1 skipped/);
-      const rerun = await plane.run(`${undo} -o json`);
-      expectExit(rerun, 1);
-      expect(JSON.parse(rerun.stdout)).toMatchObject({ outcome: 'incomplete', compactedObjects: 1 });
-      await plane.must(`${/^ +(.*) --dry-run$/m.exec(rerun.stderr)![1]} --yes`);
-      expect(await output(undo)).toContain('nothing to restore');
-      expect(await output('kubectl get cm pair-guarded pair-plain -o yaml')).not.toContain(
-        'deletionTimestamp',
-      );
-    },
-  );
+    const last = await plane.revision();
+    const undo = `coordinator data restore ${prefix} --deleted ${first}-${last} --yes`;
+    const partial = await plane.run(undo);
+    expectExit(partial, 1);
+    expect(partial.stdout).toMatch(/1 key restored.*; 1 skipped/);
+    const rerun = await plane.run(`${undo} -o json`);
+    expectExit(rerun, 1);
+    expect(JSON.parse(rerun.stdout)).toMatchObject({ outcome: 'incomplete', compactedObjects: 1 });
+    await plane.must(`${/^ +(.*) --dry-run$/m.exec(rerun.stderr)![1]} --yes`);
+    expect(await output(undo)).toContain('nothing to restore');
+    expect(await output('kubectl get cm pair-guarded pair-plain -o yaml')).not.toContain('deletionTimestamp');
+  });
 
   test('later, the UIDs still match, the claims are Bound, and intended deletions stand', async () => {
     routineWork.kill('SIGKILL');

@@ -3,7 +3,6 @@ import { readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { expectExit, rotatingEtcdVersion, type TestCluster, testCluster, waitFor } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 import type { TestNode } from '../support/test-node.js';
 import { needs } from '../tools/needs.js';
 import {
@@ -20,13 +19,12 @@ import { type BucketWorld, bucketWorld } from '../worlds/history/bucket-world.js
 import { truncateDb } from '../worlds/loopback/faults.js';
 
 const version = rotatingEtcdVersion('3.6.18', '3.4.23', '3.7.5', '3.5.37');
-const hasBucket = rotatingVariant([false, false, true]);
 
 let world: BucketWorld;
 let cluster: TestCluster;
 let archivedAt: string;
 let lastRevision: number;
-const archived: number[] = [];
+let archived: number[];
 
 const run = (...args: string[]) => cluster.coordinator(args, { timeoutMs: waitMs });
 const hiddenData = (node: TestNode) => join(node.dir, 'hidden-data');
@@ -43,8 +41,13 @@ function damageSegment(node: TestNode, revision: number): void {
   writeFileSync(path, bytes.with(50, bytes[50]! ^ 1));
 }
 
-describe.runIf(!hasBucket || needs('s3'))(`etcd ${version}`, () => {
+describe(`etcd ${version} without a bucket`, () => defineTests({ hasBucket: false }));
+
+describe.runIf(needs('s3'))(`etcd ${version} with a bucket`, () => defineTests({ hasBucket: true }));
+
+function defineTests({ hasBucket }: { hasBucket: boolean }): void {
   beforeAll(async () => {
+    archived = [];
     if (hasBucket) {
       world = await bucketWorld({ version });
       cluster = world.cluster;
@@ -125,4 +128,4 @@ describe.runIf(!hasBucket || needs('s3'))(`etcd ${version}`, () => {
     expectExit(await run('restore', '--until', 'end', '--yes', '--confirm', 'test'), 0);
     expect(await valuesWithPrefix(cluster, '/app/')).toEqual([...'abcdef']);
   });
-});
+}

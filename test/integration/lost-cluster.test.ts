@@ -28,13 +28,9 @@ import {
   waitFor,
 } from '../support/index.js';
 import { mockSsh } from '../support/mock-ssh.js';
-import { rotatingVariant } from '../support/rotation.js';
-import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
 import { waitMs } from '../worlds/history/archived-cluster.js';
 import { type BucketWorld, bucketWorld } from '../worlds/history/bucket-world.js';
-
-const sampledTest = testSampler(3);
 
 const confirmed = ['--yes', '--confirm', 'test'];
 
@@ -55,21 +51,22 @@ function rebuild(more: readonly string[], stateDir = cluster.stateDir): Promise<
   return cluster.coordinator(args, { env, stateDir, timeoutMs: 2 * waitMs });
 }
 
-/** Runs the command with or without a state directory, and checks that it writes nothing. */
-async function expectRefused(more: readonly string[], message: string | RegExp): Promise<ProgramOutcome> {
+/** Runs the command with and without a state directory, and checks that it writes nothing. */
+async function expectRefused(more: readonly string[], message: string | RegExp): Promise<ProgramOutcome[]> {
   const digest = () =>
     execFileSync('sh', ['-c', 'find "$0" -type f | sort | xargs sha256sum', cluster.stateDir]);
   const before = String(digest());
-  const outcome = await rebuild(
-    [...more, ...confirmed],
-    rotatingVariant([cluster.stateDir, inDir('absent')]),
-  );
-  expect(outcome.stderr).toMatch(message);
-  expect(outcome.stderr).toContain('nothing was changed');
-  expect(outcome.code).not.toBe(0);
+  const outcomes: ProgramOutcome[] = [];
+  for (const stateDir of [cluster.stateDir, inDir('absent')]) {
+    const outcome = await rebuild([...more, ...confirmed], stateDir);
+    expect(outcome.stderr).toMatch(message);
+    expect(outcome.stderr).toContain('nothing was changed');
+    expect(outcome.code).not.toBe(0);
+    outcomes.push(outcome);
+  }
   expect(String(digest())).toBe(before);
   expect(existsSync(inDir('absent'))).toBe(false);
-  return outcome;
+  return outcomes;
 }
 
 function editedRecoveryFile(changes: Partial<RecoveryFile>): string[] {
@@ -109,20 +106,15 @@ describe.runIf(needs('s3'))('a rebuild from the bucket', () => {
     await expectRefused([], 'etcd0 still responds');
   });
 
-  sampledTest(
-    'a plain rebuild ignores the recovery file in the environment, and hosts that return afterward are refused',
-    async () => {
-      await cluster.killEverything();
-      const stateDir = inDir('forgetful');
-      execFileSync('cp', ['-a', cluster.stateDir, stateDir]);
-      const options = { stateDir, env: { ...env, COORDINATOR_RECOVERY_FILE: world.recoveryFile } };
-      expect((await cluster.must(['rebuild', ...confirmed], options)).stdout).toContain(
-        'ready for new hosts',
-      );
-      await cluster.startAgents();
-      expectExit(await rebuild(confirmed, stateDir), 6, 'previous host of etcd0', 'nothing was changed');
-    },
-  );
+  test('a plain rebuild ignores the recovery file in the environment, and hosts that return afterward are refused', async () => {
+    await cluster.killEverything();
+    const stateDir = inDir('forgetful');
+    execFileSync('cp', ['-a', cluster.stateDir, stateDir]);
+    const options = { stateDir, env: { ...env, COORDINATOR_RECOVERY_FILE: world.recoveryFile } };
+    expect((await cluster.must(['rebuild', ...confirmed], options)).stdout).toContain('ready for new hosts');
+    await cluster.startAgents();
+    expectExit(await rebuild(confirmed, stateDir), 6, 'previous host of etcd0', 'nothing was changed');
+  });
 
   test('a previous host that is stopped but still has its data is not reused', async () => {
     await cluster.killEverything();
@@ -152,20 +144,17 @@ describe.runIf(needs('s3'))('a rebuild from the bucket', () => {
       await expectRefused([], `cannot read s3:${newest}`);
     });
 
-    sampledTest(
-      'a topology with another name, a missing etcd archive or another bucket is refused before any change',
-      async () => {
-        const edited = (from: string, to: string) => {
-          writeFileSync(inDir('edited.yaml'), readFileSync(cluster.topologyFile, 'utf8').replace(from, to));
-          return ['-f', inDir('edited.yaml')];
-        };
-        await expectRefused(edited('name: test', 'name: other'), 'the lost cluster is test');
-        const install = `install: { from: file, file: etcd.tar.gz, sha256: ${'a'.repeat(64)} },`;
-        await expectRefused(edited('etcd: {', `etcd: { ${install}`), 'etcd.tar.gz not found');
-        const otherBucket = edited('"bucket":"', '"bucket":"other-');
-        expectExit(await rebuild(otherBucket, inDir('absent')), 6, 'different S3 destinations');
-      },
-    );
+    test('a topology with another name, a missing etcd archive or another bucket is refused before any change', async () => {
+      const edited = (from: string, to: string) => {
+        writeFileSync(inDir('edited.yaml'), readFileSync(cluster.topologyFile, 'utf8').replace(from, to));
+        return ['-f', inDir('edited.yaml')];
+      };
+      await expectRefused(edited('name: test', 'name: other'), 'the lost cluster is test');
+      const install = `install: { from: file, file: etcd.tar.gz, sha256: ${'a'.repeat(64)} },`;
+      await expectRefused(edited('etcd: {', `etcd: { ${install}`), 'etcd.tar.gz not found');
+      const otherBucket = edited('"bucket":"', '"bucket":"other-');
+      expectExit(await rebuild(otherBucket, inDir('absent')), 6, 'different S3 destinations');
+    });
 
     test('a recovery file that is passed as the topology is refused without printing its key', async () => {
       const { stderr } = await rebuild(['-f', world.recoveryFile, '--dry-run']);
@@ -173,14 +162,12 @@ describe.runIf(needs('s3'))('a rebuild from the bucket', () => {
       expect(stderr).not.toContain('AGE-SECRET-KEY');
     });
 
-    sampledTest(
-      'two plausible histories are refused before any change, with a working command for each',
-      async () => {
-        const other = await uploadCopy({ incarnationId: randomUUID() });
-        onTestFinished(async () => {
-          for (const key of Object.values(keysOf(other))) await world.bucket.delete(key);
-        });
-        const { stderr } = await expectRefused([], 'cannot determine which history');
+    test('two plausible histories are refused before any change, with a working command for each', async () => {
+      const other = await uploadCopy({ incarnationId: randomUUID() });
+      onTestFinished(async () => {
+        for (const key of Object.values(keysOf(other))) await world.bucket.delete(key);
+      });
+      for (const { stderr } of await expectRefused([], 'cannot determine which history')) {
         const chosen: string[] = [];
         for (const words of stderr.match(/(?<=coordinator )--state \S+ rebuild [^#]*/g)!) {
           const args = [...words.trim().split(' '), '--dry-run', '-o', 'json'];
@@ -189,20 +176,17 @@ describe.runIf(needs('s3'))('a rebuild from the bucket', () => {
           chosen.push(JSON.parse(planned.stdout).recoveryPoint.snapshot);
         }
         expect(chosen).toEqual([`s3:${other}`, `s3:${newest}`]);
-      },
-    );
+      }
+    });
 
-    sampledTest(
-      'the recovery file can be a pipe with the keys from before and after a rotation',
-      async () => {
-        execFileSync('mkfifo', [inDir('pipe')]);
-        const previous = formatRecoveryFile({ ...recovery, passphrase: 'the previous passphrase' });
-        const current = formatRecoveryFile({ ...recovery, ...(await generateAgeIdentity()) });
-        const written = writeFile(inDir('pipe'), previous + current);
-        expectExit(await rebuild(['--recovery-file', inDir('pipe'), '--dry-run'], inDir('absent')), 0);
-        await written;
-      },
-    );
+    test('the recovery file can be a pipe with the keys from before and after a rotation', async () => {
+      execFileSync('mkfifo', [inDir('pipe')]);
+      const previous = formatRecoveryFile({ ...recovery, passphrase: 'the previous passphrase' });
+      const current = formatRecoveryFile({ ...recovery, ...(await generateAgeIdentity()) });
+      const written = writeFile(inDir('pipe'), previous + current);
+      expectExit(await rebuild(['--recovery-file', inDir('pipe'), '--dry-run'], inDir('absent')), 0);
+      await written;
+    });
 
     test('an upload by unreachable previous hosts stops the rebuild before etcd starts', async () => {
       let uploaded: Promise<string> | undefined;

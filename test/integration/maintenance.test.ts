@@ -14,11 +14,7 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
-import { testSampler } from '../support/test-sampler.js';
 import { etcdCredentials, raiseAlarm } from '../worlds/loopback/etcd-access.js';
-
-const sampledTest = testSampler(3);
 
 const quotaBytes = 8 * 1024 ** 2;
 const valueBytes = 128 * 1024;
@@ -203,58 +199,52 @@ describe(`three members with etcd ${version}`, () => {
   afterAll(() => site?.close());
 
   if (reportsInUse) {
-    sampledTest(
-      'automatic defragmentation waits for the maintenance window and for healing to be resumed, and handles the leader last',
-      async () => {
-        await site.fragment();
-        await site.apply(`${thresholds}, ${closedWindow()}`);
-        await site.allWaitFor('defragment/window');
-        expectExit(await site.cluster.coordinator(['status']), 0);
+    test('automatic defragmentation waits for the maintenance window and for healing to be resumed, and handles the leader last', async () => {
+      await site.fragment();
+      await site.apply(`${thresholds}, ${closedWindow()}`);
+      await site.allWaitFor('defragment/window');
+      expectExit(await site.cluster.coordinator(['status']), 0);
 
-        await site.cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);
-        await site.apply(thresholds);
-        await site.allWaitFor('defragment/notPaused');
-        expect(site.events('decided', 'defragment')).toEqual([]);
+      await site.cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);
+      await site.apply(thresholds);
+      await site.allWaitFor('defragment/notPaused');
+      expect(site.events('decided', 'defragment')).toEqual([]);
 
-        const before = await site.statuses();
-        const leader =
-          site.cluster.nodes[before.findIndex(({ leader, memberId }) => leader === memberId)]!.name;
-        await site.cluster.must(['heal', 'resume']);
-        await waitFor(
-          'three defragmentations',
-          () => site.events('done', 'defragment:').length === 3,
-          waitMs,
-          200,
-        );
-        const steps = site.events('done').filter(({ rule }) => rule === 'defragment');
-        // The transfer takes one term. Any further election changes which member is the leader.
-        const { raftTerm } = await site.admins[0]!.status();
-        if (Number(raftTerm) <= Number(before[0]!.raftTerm) + 1)
-          expect(
-            steps.map(({ node, evidence }) => `${node === leader ? 'leader' : 'follower'} ${evidence?.kind}`),
-          ).toEqual(['follower defragment', 'follower defragment', 'leader handOver', 'leader defragment']);
-        site.expectOneAtATime();
-        for (const { dbSizeBytes } of await site.statuses()) expect(dbSizeBytes).toBeLessThan(1024 ** 2);
-        expect(site.events('decided', 'compact')).toEqual([]);
-      },
-    );
+      const before = await site.statuses();
+      const leader =
+        site.cluster.nodes[before.findIndex(({ leader, memberId }) => leader === memberId)]!.name;
+      await site.cluster.must(['heal', 'resume']);
+      await waitFor(
+        'three defragmentations',
+        () => site.events('done', 'defragment:').length === 3,
+        waitMs,
+        200,
+      );
+      const steps = site.events('done').filter(({ rule }) => rule === 'defragment');
+      // The transfer takes one term. Any further election changes which member is the leader.
+      const { raftTerm } = await site.admins[0]!.status();
+      if (Number(raftTerm) <= Number(before[0]!.raftTerm) + 1)
+        expect(
+          steps.map(({ node, evidence }) => `${node === leader ? 'leader' : 'follower'} ${evidence?.kind}`),
+        ).toEqual(['follower defragment', 'follower defragment', 'leader handOver', 'leader defragment']);
+      site.expectOneAtATime();
+      for (const { dbSizeBytes } of await site.statuses()) expect(dbSizeBytes).toBeLessThan(1024 ** 2);
+      expect(site.events('decided', 'compact')).toEqual([]);
+    });
   }
 
-  sampledTest(
-    'if a NOSPACE alarm is active although the database is below the quota, the agents disarm it without compacting',
-    async () => {
-      await site.apply(`${thresholds}, ${retention}`);
-      await raiseAlarm(
-        site.cluster,
-        site.cluster.nodes[0]!,
-        'NOSPACE',
-        (await site.admins[0]!.status()).memberId,
-      );
-      await waitFor('a disarmed alarm', () => site.events('done', 'disarm').length > 0, waitMs);
-      expect(await site.tryPut('/busy/0', 0)).toBe(true);
-      expect(site.events('decided', 'compact')).toEqual([]);
-    },
-  );
+  test('if a NOSPACE alarm is active although the database is below the quota, the agents disarm it without compacting', async () => {
+    await site.apply(`${thresholds}, ${retention}`);
+    await raiseAlarm(
+      site.cluster,
+      site.cluster.nodes[0]!,
+      'NOSPACE',
+      (await site.admins[0]!.status()).memberId,
+    );
+    await waitFor('a disarmed alarm', () => site.events('done', 'disarm').length > 0, waitMs);
+    expect(await site.tryPut('/busy/0', 0)).toBe(true);
+    expect(site.events('decided', 'compact')).toEqual([]);
+  });
 
   test('while a client writes twice the quota, members are defragmented one at a time and lose no write', async () => {
     await site.apply(`${thresholds}, ${retention}, ${closedWindow()}`);
@@ -282,8 +272,6 @@ describe(`three members with etcd ${version}`, () => {
   });
 
   test('if live keys fill the quota, the agents report the largest key prefix, stop trying to free space and delete nothing', async () => {
-    // The fill level must not depend on whether a sampled test has written this key.
-    if (reportsInUse) await site.put('/fragment', 0);
     const written = await site.fill((mark) => `/hoard/${mark}`, 4);
     const report = () => site.events('done', 'measurePrefixes:').at(-1)?.evidence?.prefix1 === '/hoard/';
     await waitFor('a report of the largest prefix', report, waitMs, 200);
@@ -315,15 +303,14 @@ describe(`three members with etcd ${version}`, () => {
     expect(site.cluster.etcdPids()).toEqual(pids);
   });
 
-  if (rotatingVariant([false, true, false]))
-    test('after the operator deletes the keys that filled the quota and compacts, the agents defragment and disarm the NOSPACE alarm', async () => {
-      await site.cluster.must(['data', 'delete', '/hoard/', '--yes', '--confirm', 'test'], {
-        cwd: site.cluster.dir,
-      });
-      await site.cluster.must(['compact', '--yes']);
-      await site.put('/busy/0', 0);
-      site.expectOneAtATime();
+  test('after the operator deletes the keys that filled the quota and compacts, the agents defragment and disarm the NOSPACE alarm', async () => {
+    await site.cluster.must(['data', 'delete', '/hoard/', '--yes', '--confirm', 'test'], {
+      cwd: site.cluster.dir,
     });
+    await site.cluster.must(['compact', '--yes']);
+    await site.put('/busy/0', 0);
+    site.expectOneAtATime();
+  });
 });
 
 describe(`one member with etcd ${version}`, () => {
@@ -333,30 +320,22 @@ describe(`one member with etcd ${version}`, () => {
   });
   afterAll(() => site?.close());
 
-  sampledTest(
-    'without a maintenance window, the agent defragments only on NOSPACE, and compacts only if emergencyRetention is set',
-    async () => {
-      if (!version.startsWith('3.3.')) {
-        await site.fragment();
-        await site.allWaitFor('defragment/noWindow');
-        expect(site.events('decided', 'defragment')).toEqual([]);
-      }
-      await site.fill(() => '/busy/0', 0);
-      await site.allWaitFor('quotaFull/noRetention');
-      await site.allWaitFor('historyNotCompacted');
-      expect(site.events('done', 'defragment:')).toHaveLength(1);
-      expect(site.events('decided', 'compact')).toEqual([]);
+  test('without a maintenance window, the agent defragments only on NOSPACE, and compacts only if emergencyRetention is set', async () => {
+    if (!version.startsWith('3.3.')) {
+      await site.fragment();
+      await site.allWaitFor('defragment/noWindow');
+      expect(site.events('decided', 'defragment')).toEqual([]);
+    }
+    await site.fill(() => '/busy/0', 0);
+    await site.allWaitFor('quotaFull/noRetention');
+    await site.allWaitFor('historyNotCompacted');
+    expect(site.events('done', 'defragment:')).toHaveLength(1);
+    expect(site.events('decided', 'compact')).toEqual([]);
 
-      await site.apply(`${thresholds}, ${retention}`);
-      await waitFor(
-        'a disarmed alarm',
-        async () => (await site.admins[0]!.alarms()).length === 0,
-        waitMs,
-        200,
-      );
-      expect(await site.tryPut('/busy/0', 0)).toBe(true);
-    },
-  );
+    await site.apply(`${thresholds}, ${retention}`);
+    await waitFor('a disarmed alarm', async () => (await site.admins[0]!.alarms()).length === 0, waitMs, 200);
+    expect(await site.tryPut('/busy/0', 0)).toBe(true);
+  });
 
   test('automatic compaction and defragmentation let a client write ten times the quota, and no acknowledged write is lost', async () => {
     await site.apply(`${thresholds}, ${retention}`);

@@ -13,7 +13,6 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
-import { testSampler } from '../support/test-sampler.js';
 import {
   eventLines,
   latestEventSequence,
@@ -23,8 +22,6 @@ import {
 import { powerOff } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { BackgroundWriter, type WriteResults } from '../worlds/loopback/writer.js';
-
-const sampledTest = testSampler(4);
 
 let world: HealingWorld;
 let first: TestNode | undefined;
@@ -40,7 +37,7 @@ beforeAll(async () => {
   return () => world.close();
 });
 
-sampledTest('a dry run prints the plan and changes nothing', async () => {
+test('a dry run prints the plan and changes nothing', { tags: 'extended' }, async () => {
   const before = await observeState();
   const removal = await runJson(['member', 'remove', third!.name, '--dry-run'], 0);
   expect(removal).toMatchObject({ outcome: 'planned', node: third!.name, memberId: idOf(before, third!) });
@@ -67,7 +64,9 @@ test('with one host down, the quorum guard refuses to remove or replace another 
   expect(await observeState()).toEqual(before);
 });
 
-sampledTest('a replaced member rejoins with a new ID, and its previous data is quarantined', async () => {
+test('a replaced member rejoins with a new ID, and its previous data is quarantined', {
+  tags: 'extended',
+}, async () => {
   const oldId = await world.memberId(third!);
   let replaced: Document = {};
   await world.roundWithoutOutage(
@@ -118,7 +117,9 @@ test('a running member removed with member remove keeps its data and does not re
   expect(JSON.stringify(await runJson(['member', 'list'], 0))).toContain(newId);
 });
 
-sampledTest('a reinstalled host replaces its still-listed member and gets a new ID', async () => {
+test('a reinstalled host replaces its still-listed member and gets a new ID', {
+  tags: 'extended',
+}, async () => {
   const oldId = await world.memberId(second!);
   const { replaces } = await reinstall(second!);
   expect(replaces).toBe(oldId);
@@ -128,7 +129,9 @@ sampledTest('a reinstalled host replaces its still-listed member and gets a new 
   expect(repairs).toMatchObject([{ rule: 'rejoinReplaced', oldMemberId: oldId, newMemberId }]);
 });
 
-sampledTest('a member removed while its host was down stays out when the host returns', async () => {
+test('a member removed while its host was down stays out when the host returns', {
+  tags: 'extended',
+}, async () => {
   const oldId = await world.memberId(third!);
   await powerOff(third!);
   const removed = await removal(third!);

@@ -20,11 +20,7 @@ import {
   waitFor,
 } from '../support/index.js';
 import { releasedPrograms } from '../support/releases.js';
-import { rotatingVariant } from '../support/rotation.js';
-import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
-
-const sampledTest = testSampler(6);
 
 type MonitorCredentials = Awaited<ReturnType<typeof issue>>;
 
@@ -166,7 +162,7 @@ test('a revoked monitoring certificate is rejected on open connections, and by a
   );
 });
 
-sampledTest('the planned_change_in_progress metric is 1 only while the restart command runs', async () => {
+test('the planned_change_in_progress metric is 1 only while the restart command runs', async () => {
   const [node] = cluster.nodes as [TestNode];
   const running = cluster.startCoordinator(['restart', 'etcd1', '--yes']);
   await expectMetrics(node, { planned_change_in_progress: 1 });
@@ -174,48 +170,42 @@ sampledTest('the planned_change_in_progress metric is 1 only while the restart c
   expect((await scrape(node, monitor)).text).toMatch(/^etcd_agent_planned_change_in_progress 0$/m);
 });
 
-sampledTest(
-  'the planned_change_in_progress metric returns to 0 if the coordinator is killed during a rolling restart',
-  async () => {
-    const [node] = cluster.nodes as [TestNode];
-    const running = cluster.startCoordinator(['restart', '--canary', 'etcd1', '--soak', '5m', '--yes']);
-    await expectMetrics(node, { planned_change_in_progress: 1 });
-    running.kill('SIGKILL');
-    await running.ended;
-    await expectMetrics(node, { planned_change_in_progress: 0, ...healthy });
-    await cluster.must(['restart', '--yes']);
-  },
-);
+test('the planned_change_in_progress metric returns to 0 if the coordinator is killed during a rolling restart', async () => {
+  const [node] = cluster.nodes as [TestNode];
+  const running = cluster.startCoordinator(['restart', '--canary', 'etcd1', '--soak', '5m', '--yes']);
+  await expectMetrics(node, { planned_change_in_progress: 1 });
+  running.kill('SIGKILL');
+  await running.ended;
+  await expectMetrics(node, { planned_change_in_progress: 0, ...healthy });
+  await cluster.must(['restart', '--yes']);
+});
 
-sampledTest(
-  "the agent's metrics count a completed repair, and are still served while etcd hangs",
-  async () => {
-    const [node, other, wiped] = cluster.nodes as [TestNode, TestNode, TestNode];
-    rmSync(wiped.dataDir, { recursive: true });
-    await wiped.killEtcd();
-    await expectMetrics(wiped, { 'repairs_total{rule="rejoinDataGone"}': 1, ...healthy });
+test("the agent's metrics count a completed repair, and are still served while etcd hangs", async () => {
+  const [node, other, wiped] = cluster.nodes as [TestNode, TestNode, TestNode];
+  rmSync(wiped.dataDir, { recursive: true });
+  await wiped.killEtcd();
+  await expectMetrics(wiped, { 'repairs_total{rule="rejoinDataGone"}': 1, ...healthy });
 
-    await cluster.must(['heal', 'pause', '--for', '10m', '--reason', 'test']);
-    const pids = [node, other].map((each) => each.etcdPid()!);
-    for (const pid of pids) process.kill(pid, 'SIGSTOP');
-    try {
-      const relayed = scrape(node, monitor, '/metrics/etcd');
-      await expectMetrics(node, {
-        'cluster_health{state="no_quorum"}': 1,
-        member_healthy: 0,
-        healing_paused: 1,
-      });
-      await expectMetrics(wiped, { 'repair_blocked{rule="quorumLost",cause="none",needs_person="true"}': 1 });
-      expect((await relayed).status).toBe(504);
-    } finally {
-      for (const pid of pids) process.kill(pid, 'SIGCONT');
-    }
-    await cluster.must(['heal', 'resume']);
-    for (const each of cluster.nodes) await expectMetrics(each, healthy);
-  },
-);
+  await cluster.must(['heal', 'pause', '--for', '10m', '--reason', 'test']);
+  const pids = [node, other].map((each) => each.etcdPid()!);
+  for (const pid of pids) process.kill(pid, 'SIGSTOP');
+  try {
+    const relayed = scrape(node, monitor, '/metrics/etcd');
+    await expectMetrics(node, {
+      'cluster_health{state="no_quorum"}': 1,
+      member_healthy: 0,
+      healing_paused: 1,
+    });
+    await expectMetrics(wiped, { 'repair_blocked{rule="quorumLost",cause="none",needs_person="true"}': 1 });
+    expect((await relayed).status).toBe(504);
+  } finally {
+    for (const pid of pids) process.kill(pid, 'SIGCONT');
+  }
+  await cluster.must(['heal', 'resume']);
+  for (const each of cluster.nodes) await expectMetrics(each, healthy);
+});
 
-if (rotatingVariant([false, false, false, false, false, true]) && needs('release 9bfa68d')) {
+if (needs('release 9bfa68d')) {
   test('an older or unconfigured agent serves no metrics', async () => {
     const other = await testCluster({ nodes: 1 });
     onTestFinished(() => other.close());
@@ -279,26 +269,19 @@ test('a revocation survives the reinstallation of a host', async () => {
   for (const each of cluster.nodes) await expectMetrics(each, healthy);
 });
 
-sampledTest(
-  'during a rotation of the agent CA, the old and the new monitoring certificate both work until --finish',
-  async () => {
-    expectExit(await cluster.coordinator(['certs', 'rotate-ca', 'agent', '--yes']), 0, 'monitor/prometheus');
-    expectExit(
-      await cluster.coordinator(['certs', 'rotate-ca', '--finish', '--yes']),
-      6,
-      'monitor/prometheus',
-    );
-    const previous = monitor;
-    monitor = await issue('prometheus');
-    expect([...(await statuses(previous)), ...(await statuses(monitor))]).toEqual(Array(6).fill(200));
-    await cluster.must(['certs', 'rotate-ca', '--finish', '--yes']);
-    expect(await statuses({ ...previous, authority: monitor.authority })).toEqual([401, 401, 401]);
-    expect(await statuses(monitor)).toEqual([200, 200, 200]);
-    await waitFor('the relay to use the new certificates', async () => {
-      return (await scrape(cluster.nodes[0]!, monitor, '/metrics/etcd')).status === 200;
-    });
-  },
-);
+test('during a rotation of the agent CA, the old and the new monitoring certificate both work until --finish', async () => {
+  expectExit(await cluster.coordinator(['certs', 'rotate-ca', 'agent', '--yes']), 0, 'monitor/prometheus');
+  expectExit(await cluster.coordinator(['certs', 'rotate-ca', '--finish', '--yes']), 6, 'monitor/prometheus');
+  const previous = monitor;
+  monitor = await issue('prometheus');
+  expect([...(await statuses(previous)), ...(await statuses(monitor))]).toEqual(Array(6).fill(200));
+  await cluster.must(['certs', 'rotate-ca', '--finish', '--yes']);
+  expect(await statuses({ ...previous, authority: monitor.authority })).toEqual([401, 401, 401]);
+  expect(await statuses(monitor)).toEqual([200, 200, 200]);
+  await waitFor('the relay to use the new certificates', async () => {
+    return (await scrape(cluster.nodes[0]!, monitor, '/metrics/etcd')).status === 200;
+  });
+});
 
 test('rotating a stolen agent CA invalidates its monitor certificates, even on open connections', async () => {
   const [node] = cluster.nodes as [TestNode];
@@ -321,7 +304,7 @@ test('rotating a stolen agent CA invalidates its monitor certificates, even on o
   expect(await statuses(monitor)).toEqual([200, 200, 200]);
 });
 
-sampledTest('the agents can be scraped at new addresses without new certificates', async () => {
+test('the agents can be scraped at new addresses without new certificates', async () => {
   await cluster.killEverything();
   for (const [at, node] of cluster.nodes.entries()) {
     node.address = `127.0.0.${31 + at}`;

@@ -19,11 +19,6 @@ import {
   type TestCluster,
   testCluster,
 } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
-import { testSampler } from '../support/test-sampler.js';
-
-const sampledTest = testSampler(4);
-const nodes = rotatingVariant([1, 1, 1, 3]);
 
 let cluster: TestCluster;
 let home: string;
@@ -32,36 +27,33 @@ let dir: string;
 beforeAll(async () => {
   home = createWorkspace('export');
   dir = join(home, 'prod');
-  cluster = await testCluster({ nodes });
+  cluster = await testCluster();
   await cluster.prepare();
   expectExit(await cluster.coordinator(['monitoring', 'export', dir]), 1);
   expectExit(await cluster.bootstrap(), 0);
   return () => cluster.close();
 });
 
-sampledTest(
-  'monitoring export changes nothing if given a wrong directory or option, and the command it suggests works',
-  async () => {
-    const other = join(home, 'prometheus');
-    mkdirSync(other);
-    writeFileSync(join(other, 'prometheus.yml'), 'mine');
-    const before = fingerprintDirectory(home);
-    const attempt = (...args: string[]) => cluster.coordinator(['monitoring', 'export', ...args]);
-    for (const args of [
-      [''],
-      [join(home, 'no', 'such')],
-      [join(other, 'prometheus.yml')],
-      [dir, '--path', 'etc'],
-    ])
-      expectExit(await attempt(...args), 2);
-    const refused = await attempt(other);
-    expectExit(refused, 6);
-    expect(fingerprintDirectory(home)).toEqual(before);
-    expect((await cluster.must(['certs', 'list'])).stdout).not.toContain('monitor/');
-    expectExit(await runSuggestedCommand(refused, '--name', 'advised'), 0);
-    expect(read('prometheus.yml', other)).toBe('mine');
-  },
-);
+test('monitoring export changes nothing if given a wrong directory or option, and the command it suggests works', async () => {
+  const other = join(home, 'prometheus');
+  mkdirSync(other);
+  writeFileSync(join(other, 'prometheus.yml'), 'mine');
+  const before = fingerprintDirectory(home);
+  const attempt = (...args: string[]) => cluster.coordinator(['monitoring', 'export', ...args]);
+  for (const args of [
+    [''],
+    [join(home, 'no', 'such')],
+    [join(other, 'prometheus.yml')],
+    [dir, '--path', 'etc'],
+  ])
+    expectExit(await attempt(...args), 2);
+  const refused = await attempt(other);
+  expectExit(refused, 6);
+  expect(fingerprintDirectory(home)).toEqual(before);
+  expect((await cluster.must(['certs', 'list'])).stdout).not.toContain('monitor/');
+  expectExit(await runSuggestedCommand(refused, '--name', 'advised'), 0);
+  expect(read('prometheus.yml', other)).toBe('mine');
+});
 
 test('a second export keeps the certificate and the options', async () => {
   const first = await exportFiles(
@@ -93,25 +85,22 @@ test('an edited file is kept, and the generated version is written next to it', 
   expect((await exportFiles()).changes).toEqual([]);
 });
 
-sampledTest(
-  "a repeated export replaces a revoked monitoring certificate and its key, and keeps the key file's permissions",
-  async () => {
-    const { serial } = await exportFiles();
-    const key = read('monitor-key.pem');
-    chmodSync(join(dir, 'monitor-key.pem'), 0o640);
-    await cluster.must(['certs', 'revoke', serial, '--yes']);
-    const result = await exportFiles();
-    expect(result).toMatchObject({
-      changes: ['monitor.pem updated', 'monitor-key.pem updated'],
-      warnings: [],
-    });
-    expect(result.serial).not.toBe(serial);
-    expect(read('monitor-key.pem')).not.toBe(key);
-    expect(statSync(join(dir, 'monitor-key.pem')).mode & 0o777).toBe(0o640);
-  },
-);
+test("a repeated export replaces a revoked monitoring certificate and its key, and keeps the key file's permissions", async () => {
+  const { serial } = await exportFiles();
+  const key = read('monitor-key.pem');
+  chmodSync(join(dir, 'monitor-key.pem'), 0o640);
+  await cluster.must(['certs', 'revoke', serial, '--yes']);
+  const result = await exportFiles();
+  expect(result).toMatchObject({
+    changes: ['monitor.pem updated', 'monitor-key.pem updated'],
+    warnings: [],
+  });
+  expect(result.serial).not.toBe(serial);
+  expect(read('monitor-key.pem')).not.toBe(key);
+  expect(statSync(join(dir, 'monitor-key.pem')).mode & 0o777).toBe(0o640);
+});
 
-sampledTest('an export to another directory warns that the previous certificate stays valid', async () => {
+test('an export to another directory warns that the previous certificate stays valid', async () => {
   const { serial } = await exportFiles();
   const { stdout } = await cluster.must(['monitoring', 'export', join(home, 'typo'), '-o', 'json']);
   expect(JSON.parse(stdout).warnings).toEqual([expect.stringContaining(`certs revoke ${serial}`)]);
@@ -126,13 +115,12 @@ test('an export saves an unrecognized monitor-key.pem under another name before 
   expect(existsSync(join(dir, 'monitor-key.pem'))).toBe(true);
 });
 
-if (nodes === 3)
-  test('after a member is removed, a repeated export changes only the Prometheus targets file', async () => {
-    await cluster.must(['member', 'remove', 'etcd2', '--yes']);
-    expect((await exportFiles()).changes).toEqual(['targets.json updated']);
-    const groups = JSON.parse(read('targets.json')) as { labels: { node: string } }[];
-    expect(groups.map(({ labels }) => labels.node)).toEqual(['etcd0', 'etcd1']);
-  });
+test('after a member is removed, a repeated export changes only the Prometheus targets file', async () => {
+  await cluster.must(['member', 'remove', 'etcd2', '--yes']);
+  expect((await exportFiles()).changes).toEqual(['targets.json updated']);
+  const groups = JSON.parse(read('targets.json')) as { labels: { node: string } }[];
+  expect(groups.map(({ labels }) => labels.node)).toEqual(['etcd0', 'etcd1']);
+});
 
 function read(name: string, directory = dir): string {
   return readFileSync(join(directory, name), 'utf8');

@@ -15,11 +15,8 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
-import { testSampler } from '../support/test-sampler.js';
 import { powerOff } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
-
-const sampledTest = testSampler(4);
 
 let world: HealingWorld;
 
@@ -54,26 +51,23 @@ async function apply(text: string, ...more: string[]) {
   return cluster.coordinator(['apply', '-f', cluster.topologyFile, ...more], { timeoutMs: 300_000 });
 }
 
-sampledTest(
-  "moving to another node's port or to an address without an agent is refused and changes nothing",
-  async () => {
-    const [first, second] = world.nodes as [TestNode, TestNode];
-    const before = await topologyWith(new Map());
-    const swapped = await apply(
-      before
-        .replace(`clientPort: ${first.ports.client}`, 'clientPort: x')
-        .replace(`clientPort: ${second.ports.client}`, `clientPort: ${first.ports.client}`)
-        .replace('clientPort: x', `clientPort: ${second.ports.client}`),
-      '--yes',
-    );
-    expect(swapped.code, describeOutcome(swapped)).toBe(6);
-    expect(swapped.stderr).toMatch(/etcd0 would move to .* etcd1 currently uses/);
-    const absent = await apply(await topologyWith(new Map([[first, '127.0.0.77']])), '--yes');
-    expect(absent.code, describeOutcome(absent)).toBe(5);
-    expect(absent.stderr).toMatch(/next: +assign the new address to etcd0/);
-    expect(await topologyWith(new Map())).toBe(before);
-  },
-);
+test("moving to another node's port or to an address without an agent is refused and changes nothing", async () => {
+  const [first, second] = world.nodes as [TestNode, TestNode];
+  const before = await topologyWith(new Map());
+  const swapped = await apply(
+    before
+      .replace(`clientPort: ${first.ports.client}`, 'clientPort: x')
+      .replace(`clientPort: ${second.ports.client}`, `clientPort: ${first.ports.client}`)
+      .replace('clientPort: x', `clientPort: ${second.ports.client}`),
+    '--yes',
+  );
+  expect(swapped.code, describeOutcome(swapped)).toBe(6);
+  expect(swapped.stderr).toMatch(/etcd0 would move to .* etcd1 currently uses/);
+  const absent = await apply(await topologyWith(new Map([[first, '127.0.0.77']])), '--yes');
+  expect(absent.code, describeOutcome(absent)).toBe(5);
+  expect(absent.stderr).toMatch(/next: +assign the new address to etcd0/);
+  expect(await topologyWith(new Map())).toBe(before);
+});
 
 test('a new DNS name is added to the certificate without restarting any member', async () => {
   const [first] = world.nodes as [TestNode];

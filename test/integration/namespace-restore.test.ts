@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { acquireLock } from '@etcd-agent/platform';
 import { beforeAll, expect, test } from 'vitest';
 import { expectExit, type TestCluster, testCluster, waitFor } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { runWithoutProc } from '../support/without-proc.js';
 import { needs } from '../tools/needs.js';
 import {
@@ -69,66 +68,63 @@ test('a killed restore can be repeated, and writes the original bytes', async ()
   expect(await read('namespaces/shop')).toEqual(encodeObject('Namespace', 'shop'));
 });
 
-if (rotatingVariant([false, false, true, false])) {
-  test('a deletion before the window is reported, and --from restores it', async () => {
-    await etcdctl(cluster, 'del', `${shop.prefix}item-0`);
-    await shop.delete();
-    expect((await restore('--dry-run')).stdout).toMatch(
-      /more objects \(1\) were deleted just before.*\n.*also deleted earlier/,
-    );
-    await shop.put('configmaps/default/slow', encodeObject('ConfigMap', 'slow'));
-    await shop.put('configmaps/default/slow', encodeObject('ConfigMap', 'slow', new Date(1_700_000_000_000)));
-    await cluster.must(['compact', '--yes']);
-    expectExit(await restore(), 1, 'the available history begins after revision');
-    const { stdout } = await restore('--from', snapshot, '-o', 'json');
-    expect(JSON.parse(stdout)).toMatchObject({
-      outcome: 'restored',
-      created: objects + 1,
-      target: { root: '/tenant/a/' },
-    });
-  });
-
-  test('an undo skips only the object whose intact value is compacted, and names the time of its mark', async () => {
-    const prefix = '/tenant/a/configmaps/default/';
-    const intact = encodeObject('ConfigMap', 'intact');
-    await shop.put('configmaps/default/intact', intact);
-    const { revision } = (await etcdctl(cluster, 'del', '--prefix', prefix)).header;
-    const undo = (keys: string) =>
-      cluster.coordinator(['data', 'restore', keys, '--deleted', String(revision), '--yes']);
-    const advice = `${prefix}slow --exact --until @1700000000`;
-    expectExit(await undo(`${prefix}slow`), 1, advice);
-    expectExit(await undo(prefix), 1, advice);
-    expect(await read('configmaps/default/intact')).toEqual(intact);
-    expect(await read('configmaps/default/slow')).toBeUndefined();
-  });
-
-  test.runIf(needs('root'))(
-    'without /proc, every kind of restore works, and the playground says that it needs Linux',
-    async () => {
-      const run = (...args: string[]) => runWithoutProc(cluster, args);
-      const confirmed = ['--yes', '--confirm', cluster.name];
-      expectExit(
-        await run('playground', 'up', '--dir', join(cluster.dir, 'playground')),
-        6,
-        'requires Linux',
-      );
-      await putKey(cluster, '/portable', 'in the snapshot');
-      cluster.writeTopology(`${cluster.topologyText()}${continuousBackupYaml}`);
-      const apply = () => run('apply', '-f', cluster.topologyFile, '--yes');
-      const lock = await acquireLock(join(cluster.stateDir, 'lock'), 'another command');
-      expect((await apply()).stderr).toContain('another command');
-      await lock.release();
-      expectExit(await apply(), 0);
-      await waitForTestReplays(cluster);
-      await shop.delete();
-      expectExit(await run(...command, '--from', 'latest', '--confirm', cluster.name), 0);
-      expect((await shop.count()).count).toBe(objects);
-      const revision = await putKey(cluster, '/portable', 'in the log');
-      expectExit(await run('restore', '--until', String(revision), '--dry-run'), 0);
-      expectExit(await run('restore', 'latest', ...confirmed), 0);
-      expect(await valuesWithPrefix(cluster, '/portable')).toEqual(['in the snapshot']);
-      expectExit(await run('restore', 'undo', ...confirmed), 0);
-      expect(await valuesWithPrefix(cluster, '/portable')).toEqual(['in the log']);
-    },
+test('a deletion before the window is reported, and --from restores it', { tags: 'extended' }, async () => {
+  await etcdctl(cluster, 'del', `${shop.prefix}item-0`);
+  await shop.delete();
+  expect((await restore('--dry-run')).stdout).toMatch(
+    /more objects \(1\) were deleted just before.*\n.*also deleted earlier/,
   );
-}
+  await shop.put('configmaps/default/slow', encodeObject('ConfigMap', 'slow'));
+  await shop.put('configmaps/default/slow', encodeObject('ConfigMap', 'slow', new Date(1_700_000_000_000)));
+  await cluster.must(['compact', '--yes']);
+  expectExit(await restore(), 1, 'the available history begins after revision');
+  const { stdout } = await restore('--from', snapshot, '-o', 'json');
+  expect(JSON.parse(stdout)).toMatchObject({
+    outcome: 'restored',
+    created: objects + 1,
+    target: { root: '/tenant/a/' },
+  });
+});
+
+test('an undo skips only the object whose intact value is compacted, and names the time of its mark', {
+  tags: 'extended',
+}, async () => {
+  const prefix = '/tenant/a/configmaps/default/';
+  const intact = encodeObject('ConfigMap', 'intact');
+  await shop.put('configmaps/default/intact', intact);
+  const { revision } = (await etcdctl(cluster, 'del', '--prefix', prefix)).header;
+  const undo = (keys: string) =>
+    cluster.coordinator(['data', 'restore', keys, '--deleted', String(revision), '--yes']);
+  const advice = `${prefix}slow --exact --until @1700000000`;
+  expectExit(await undo(`${prefix}slow`), 1, advice);
+  expectExit(await undo(prefix), 1, advice);
+  expect(await read('configmaps/default/intact')).toEqual(intact);
+  expect(await read('configmaps/default/slow')).toBeUndefined();
+});
+
+test.runIf(needs('root'))(
+  'without /proc, every kind of restore works, and the playground says that it needs Linux',
+  { tags: 'extended' },
+  async () => {
+    const run = (...args: string[]) => runWithoutProc(cluster, args);
+    const confirmed = ['--yes', '--confirm', cluster.name];
+    expectExit(await run('playground', 'up', '--dir', join(cluster.dir, 'playground')), 6, 'requires Linux');
+    await putKey(cluster, '/portable', 'in the snapshot');
+    cluster.writeTopology(`${cluster.topologyText()}${continuousBackupYaml}`);
+    const apply = () => run('apply', '-f', cluster.topologyFile, '--yes');
+    const lock = await acquireLock(join(cluster.stateDir, 'lock'), 'another command');
+    expect((await apply()).stderr).toContain('another command');
+    await lock.release();
+    expectExit(await apply(), 0);
+    await waitForTestReplays(cluster);
+    await shop.delete();
+    expectExit(await run(...command, '--from', 'latest', '--confirm', cluster.name), 0);
+    expect((await shop.count()).count).toBe(objects);
+    const revision = await putKey(cluster, '/portable', 'in the log');
+    expectExit(await run('restore', '--until', String(revision), '--dry-run'), 0);
+    expectExit(await run('restore', 'latest', ...confirmed), 0);
+    expect(await valuesWithPrefix(cluster, '/portable')).toEqual(['in the snapshot']);
+    expectExit(await run('restore', 'undo', ...confirmed), 0);
+    expect(await valuesWithPrefix(cluster, '/portable')).toEqual(['in the log']);
+  },
+);

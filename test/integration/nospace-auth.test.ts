@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { connectEtcd } from '@etcd-agent/etcd';
 import { beforeAll, expect, test } from 'vitest';
 import { expectExit, type TestCluster, testCluster, waitFor } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 
 type Node = TestCluster['nodes'][number];
@@ -91,10 +90,8 @@ test('after a restart, a forbidden delete is reported, and the correct member is
   expect(await hasKey(cluster.nodes[2]!)).toBe(false);
 });
 
-if (rotatingVariant([false, false, true, false])) {
-  test("with a larger quota, the correct member's snapshot brings the key back on every member", async () => {
-    await cluster.must(['quota', 'set', '64MiB', '--yes']);
-    await cluster.must(['restore', join(cluster.dir, 'correct.db'), '--yes', '--confirm', cluster.name]);
-    expect(await Promise.all(cluster.nodes.map(hasKey))).toEqual([true, true, true]);
-  });
-}
+test("with a larger quota, the correct member's snapshot brings the key back on every member", async () => {
+  await cluster.must(['quota', 'set', '64MiB', '--yes']);
+  await cluster.must(['restore', join(cluster.dir, 'correct.db'), '--yes', '--confirm', cluster.name]);
+  expect(await Promise.all(cluster.nodes.map(hasKey))).toEqual([true, true, true]);
+});

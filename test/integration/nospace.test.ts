@@ -12,10 +12,7 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { testSampler } from '../support/test-sampler.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
-
-const sampledTest = testSampler(6);
 
 type Node = TestCluster['nodes'][number];
 
@@ -198,7 +195,7 @@ describe('a NOSPACE alarm caused by overwriting one large key, with automatic co
     expect(events.map(({ kind }) => kind === 'decided')).toEqual(events.map((_, at) => at % 2 === 0));
   });
 
-  sampledTest('with one etcd hung, the agents restore writes without it', async () => {
+  test('with one etcd hung, the agents restore writes without it', { tags: 'extended' }, async () => {
     const pid = cluster.etcdPids()[cluster.nodes[1]!.name]!;
     process.kill(pid, 'SIGSTOP');
     try {
@@ -221,7 +218,9 @@ describe('a NOSPACE alarm caused by overwriting one large key, with automatic co
     await expectRecovered(admins);
   });
 
-  sampledTest('the agents compact away all history if fewer than 1000 revisions fill the quota', async () => {
+  test('the agents compact away all history if fewer than 1000 revisions fill the quota', {
+    tags: 'extended',
+  }, async () => {
     const value = large.repeat(2);
     for (let count = 0; count < 24; count++)
       await waitFor(`write ${count}`, async () => (await put('/large', value)) === 'written', waitMs, 200);
@@ -240,38 +239,37 @@ async function interruptApply(): Promise<void> {
   for (const admin of admins) await untilHealthy(admin);
 }
 
-sampledTest(
-  'if live keys fill the quota after an interrupted apply, quota set works with a host dead or an agent stopped',
-  async () => {
-    writeTopology();
-    await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
-    const missing = cluster.nodes[2]!;
-    const setQuota = (size: string) => cluster.coordinator(['-o', 'json', 'quota', 'set', size, '--yes']);
-    await interruptApply();
-    await fill((count) => `/live/${count}`);
+test('if live keys fill the quota after an interrupted apply, quota set works with a host dead or an agent stopped', {
+  tags: 'extended',
+}, async () => {
+  writeTopology();
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+  const missing = cluster.nodes[2]!;
+  const setQuota = (size: string) => cluster.coordinator(['-o', 'json', 'quota', 'set', size, '--yes']);
+  await interruptApply();
+  await fill((count) => `/live/${count}`);
 
-    await missing.terminateAgent();
-    expectExit(await setQuota('32MiB'), 3, `on ${missing.name}: systemctl restart etcd-agent`);
+  await missing.terminateAgent();
+  expectExit(await setQuota('32MiB'), 3, `on ${missing.name}: systemctl restart etcd-agent`);
 
-    await missing.killEtcd();
-    await untilHealthy(admins[0]!);
-    const raised = await setQuota('64MiB');
-    expectExit(raised, 0, `${missing.name} was not restarted`);
-    await cluster.must(printedCommands(raised)[0]!);
-    await waitFor('a write', async () => (await put('/live/more', large)) === 'written', waitMs, 500);
+  await missing.killEtcd();
+  await untilHealthy(admins[0]!);
+  const raised = await setQuota('64MiB');
+  expectExit(raised, 0, `${missing.name} was not restarted`);
+  await cluster.must(printedCommands(raised)[0]!);
+  await waitFor('a write', async () => (await put('/live/more', large)) === 'written', waitMs, 500);
 
-    await missing.startAgent();
-    await untilHealthy(admins[2]!);
-    const status = await cluster.coordinator(['status']);
-    expectExit(status, 3);
-    expect(status.stdout).toMatch(new RegExp(`^${missing.name}: .*\\[quotaMissed\\]$`, 'm'));
-    expect(printedCommands(status)[0]).toEqual(['quota', 'set', String(64 * 1024 ** 2)]);
-    // The member with the old quota raises the alarm again while the command runs.
-    for (const alarm of await admins[0]!.alarms()) await admins[0]!.disarm(alarm);
-    const finished = await setQuota('64MiB');
-    expectExit(finished, 0);
-    expect(JSON.parse(finished.stdout).restarted).toEqual([missing.name]);
-    await cluster.must(['alarm', 'disarm', 'NOSPACE']);
-    await expectRecovered(admins);
-  },
-);
+  await missing.startAgent();
+  await untilHealthy(admins[2]!);
+  const status = await cluster.coordinator(['status']);
+  expectExit(status, 3);
+  expect(status.stdout).toMatch(new RegExp(`^${missing.name}: .*\\[quotaMissed\\]$`, 'm'));
+  expect(printedCommands(status)[0]).toEqual(['quota', 'set', String(64 * 1024 ** 2)]);
+  // The member with the old quota raises the alarm again while the command runs.
+  for (const alarm of await admins[0]!.alarms()) await admins[0]!.disarm(alarm);
+  const finished = await setQuota('64MiB');
+  expectExit(finished, 0);
+  expect(JSON.parse(finished.stdout).restarted).toEqual([missing.name]);
+  await cluster.must(['alarm', 'disarm', 'NOSPACE']);
+  await expectRecovered(admins);
+});

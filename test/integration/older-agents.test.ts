@@ -16,8 +16,6 @@ import {
 } from '../support/index.js';
 import { startProgram } from '../support/programs.js';
 import { type ReleasedPrograms, releasedPrograms } from '../support/releases.js';
-import { rotatingVariant } from '../support/rotation.js';
-import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
 import {
   continuousBackupYaml,
@@ -26,23 +24,11 @@ import {
   waitForRecoveryWindows,
 } from '../worlds/history/archived-cluster.js';
 
-const sampledTest = testSampler(3);
-
-/** 4f304201, 49b20a35 and 289817c6 support every setting, so each runs together with a release that must refuse one. */
-const commits = rotatingVariant([
-  ['4f304201', '27d9949'],
-  ['49b20a35', '27d9949'],
-  ['289817c6', '15b0a96f'],
-  ['289817c6', '9bfa68d'],
-]);
-const wipedNode = rotatingVariant(['etcd1', 'etcd2']);
-
 let cluster: TestCluster;
 let release: ReleasedPrograms;
 
 /** etcd0 and etcd1 run the agent of `commit`; etcd2 runs the current one. */
 function withAgentsOf(commit: string, tests: () => void): void {
-  if (!commits.includes(commit)) return;
   describe.runIf(needs(`release ${commit}`))(
     `a cluster in which two of three agents run the older release ${commit}`,
     () => {
@@ -88,7 +74,7 @@ withAgentsOf('4f304201', () => {
     expect(await value()).toBe(expected);
   });
 
-  sampledTest('a replay on an older or a current agent is restored on all of them', async () => {
+  test('a replay on an older or a current agent is restored on all of them', async () => {
     expectExit(await apply((text) => text + continuousBackupYaml), 0);
     for (const node of ['etcd0', 'etcd2']) {
       await waitForRecoveryWindows(cluster);
@@ -106,7 +92,7 @@ withAgentsOf('4f304201', () => {
   );
 });
 
-for (const commit of ['289817c6', '49b20a35'])
+for (const commit of ['1c4d302b', '289817c6', '49b20a35'])
   withAgentsOf(commit, () => {
     test('a settings change restarts the members of older and current agents', async () => {
       const pids = cluster.etcdPids();
@@ -115,7 +101,7 @@ for (const commit of ['289817c6', '49b20a35'])
       expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
     });
 
-    test(`the wiped member ${wipedNode} is repaired`, expectWipedMemberRepaired);
+    test.each(['etcd1', 'etcd2'])('the wiped member %s is repaired', expectWipedMemberRepaired);
 
     test(
       "the older release's coordinator can still read the state directory and query the current agent",
@@ -193,7 +179,7 @@ withAgentsOf('9bfa68d', () => {
     expect(existsSync(dir)).toBe(false);
   });
 
-  sampledTest('ports change on an older and on a current agent', async () => {
+  test('ports change on an older and on a current agent', async () => {
     const moved = [cluster.node('etcd0'), cluster.node('etcd2')];
     const { edit, ports } = await otherPorts(moved);
     expectExit(await apply(edit), 0);
@@ -207,9 +193,9 @@ withAgentsOf('9bfa68d', () => {
     );
   });
 
-  test(`the wiped member ${wipedNode} is repaired`, expectWipedMemberRepaired);
+  test.each(['etcd1', 'etcd2'])('the wiped member %s is repaired', expectWipedMemberRepaired);
 
-  sampledTest('certificates are renewed, and the CAs are rotated', async () => {
+  test('certificates are renewed, and the CAs are rotated', async () => {
     expectExit(await cluster.coordinator(['certs', 'renew']), 0, /not tested with etcd/);
     await cluster.must(['certs', 'rotate-ca', '--yes'], { timeoutMs: 300_000 });
     await cluster.must(['certs', 'rotate-ca', '--finish', '--yes']);
@@ -235,21 +221,18 @@ withAgentsOf('27d9949', () => {
     expect(snapshot()).toEqual(before);
   });
 
-  sampledTest(
-    'restart --pending restarts the members whose agent cannot report a pending restart',
-    async () => {
-      const pids = cluster.etcdPids();
-      const applied = await apply(withSetting, '--no-restart');
-      expectExit(applied, 0, 'restart --pending');
-      expect(restartedSince(pids)).toEqual([]);
-      expectExit(await runSuggestedCommand(applied, '--yes'), 0);
-      expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
-      expect((await cluster.must(['status'])).stdout).not.toContain('next:');
-    },
-  );
+  test('restart --pending restarts the members whose agent cannot report a pending restart', async () => {
+    const pids = cluster.etcdPids();
+    const applied = await apply(withSetting, '--no-restart');
+    expectExit(applied, 0, 'restart --pending');
+    expect(restartedSince(pids)).toEqual([]);
+    expectExit(await runSuggestedCommand(applied, '--yes'), 0);
+    expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
+    expect((await cluster.must(['status'])).stdout).not.toContain('next:');
+  });
 });
 
-async function expectWipedMemberRepaired(): Promise<void> {
+async function expectWipedMemberRepaired(wipedNode: string): Promise<void> {
   const node = cluster.node(wipedNode);
   const member = async () => (await status()).members.find((each) => each.name === wipedNode);
   const { id } = (await member())!;

@@ -3,12 +3,9 @@ import { type LiveStatusDocument, loadUiServer } from '@etcd-agent/coordinator';
 import axe from 'axe-core';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
 import { desktopViewport, launchBrowser, openPage } from '../worlds/browser/browser.js';
 import { injectedMarkup, pageSamples } from '../worlds/browser/samples.js';
-
-const sampledTest = testSampler(4);
 
 type Name = keyof typeof pageSamples;
 const names = Object.keys(pageSamples) as Name[];
@@ -56,7 +53,7 @@ describe.runIf(needs('chromium'))('the web status page with sample cluster state
     return () => browser.close();
   });
 
-  sampledTest('every state fits one desktop screen, and the width of a phone', async () => {
+  test('every state fits one desktop screen, and the width of a phone', async () => {
     const { page, show } = await open();
     for (const viewport of [desktopViewport, phone]) {
       await page.setViewportSize(viewport);
@@ -133,7 +130,7 @@ describe.runIf(needs('chromium'))('the web status page with sample cluster state
   });
 
   for (const colorScheme of ['light', 'dark'] as const)
-    sampledTest(`axe finds no contrast or other accessibility fault: ${colorScheme}`, async () => {
+    test(`axe finds no contrast or other accessibility fault: ${colorScheme}`, async () => {
       const { page, show } = await open({ colorScheme });
       await page.evaluate(axe.source);
       for (const name of names) {
@@ -148,27 +145,24 @@ describe.runIf(needs('chromium'))('the web status page with sample cluster state
       }
     });
 
-  sampledTest(
-    'the keyboard selects the theme and filters the timeline, and motion can be reduced',
-    async () => {
-      const { page, show } = await open({ colorScheme: 'light', reducedMotion: 'no-preference' });
-      await show('repairing');
-      const background = () => page.evaluate<string>('getComputedStyle(document.body).backgroundColor');
-      const light = await background();
-      for (const key of ['Tab', 'Tab', 'Tab', 'Space']) await page.keyboard.press(key);
-      await page.getByRole('button', { name: 'Dark', pressed: true }).waitFor();
-      expect(await background()).not.toBe(light);
+  test('the keyboard selects the theme and filters the timeline, and motion can be reduced', async () => {
+    const { page, show } = await open({ colorScheme: 'light', reducedMotion: 'no-preference' });
+    await show('repairing');
+    const background = () => page.evaluate<string>('getComputedStyle(document.body).backgroundColor');
+    const light = await background();
+    for (const key of ['Tab', 'Tab', 'Tab', 'Space']) await page.keyboard.press(key);
+    await page.getByRole('button', { name: 'Dark', pressed: true }).waitFor();
+    expect(await background()).not.toBe(light);
 
-      await page.getByRole('button', { name: 'Operators' }).press('Enter');
-      await page.getByRole('button', { name: 'Operators', pressed: true }).waitFor();
-      expect(await page.locator('.entry strong').allInnerTexts()).toEqual(['restart', 'bootstrap']);
+    await page.getByRole('button', { name: 'Operators' }).press('Enter');
+    await page.getByRole('button', { name: 'Operators', pressed: true }).waitFor();
+    expect(await page.locator('.entry strong').allInnerTexts()).toEqual(['restart', 'bootstrap']);
 
-      const animations = () => page.evaluate<number>('document.getAnimations().length');
-      expect(await animations()).toBeGreaterThan(0);
-      await page.emulateMedia({ reducedMotion: 'reduce' });
-      expect(await animations()).toBe(0);
-    },
-  );
+    const animations = () => page.evaluate<number>('document.getAnimations().length');
+    expect(await animations()).toBeGreaterThan(0);
+    await page.emulateMedia({ reducedMotion: 'reduce' });
+    expect(await animations()).toBe(0);
+  });
 
   test('marks its data as stale while the server stays connected but sends no updates', async () => {
     const { page, show } = await open();

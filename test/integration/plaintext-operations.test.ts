@@ -1,49 +1,44 @@
-/** Rollbacks and maintenance commands on a cluster with http clients and peers. Each rotation runs one test. */
+/** Rollbacks and maintenance commands on a cluster with http clients and peers. */
 
 import { cpSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { defaultEtcdVersion, expectExit, type TestNode, waitFor } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { advertiseHttp, allHttp, httpCluster } from '../worlds/loopback/http-cluster.js';
 import { installBinaries } from '../worlds/loopback/upgrades.js';
 
-const scenario = rotatingVariant(['maintenance', 'interrupted switch', 'failed switch']);
-
-if (scenario === 'interrupted switch')
-  test('an interrupted switch of the peer URLs to https is rolled back by applying the previous topology file', async ({
-    onTestFinished,
-  }) => {
-    const { world, apply, interruptApply, listed } = await httpCluster(defaultEtcdVersion, 'separate');
-    onTestFinished(() => world.close());
-    await world.roundWithoutOutage(async () => {
-      await interruptApply(advertiseHttp);
-      expect((await listed('peerURLs'))?.join()).toContain('https:');
-      expectExit(await apply(allHttp, '--yes'), 0);
-    });
-    expect((await waitFor('the peer URLs', () => listed('peerURLs'))).join()).not.toContain('https:');
+test('an interrupted switch of the peer URLs to https is rolled back by applying the previous topology file', async ({
+  onTestFinished,
+}) => {
+  const { world, apply, interruptApply, listed } = await httpCluster(defaultEtcdVersion, 'separate');
+  onTestFinished(() => world.close());
+  await world.roundWithoutOutage(async () => {
+    await interruptApply(advertiseHttp);
+    expect((await listed('peerURLs'))?.join()).toContain('https:');
+    expectExit(await apply(allHttp, '--yes'), 0);
   });
+  expect((await waitFor('the peer URLs', () => listed('peerURLs'))).join()).not.toContain('https:');
+});
 
-if (scenario === 'failed switch')
-  test('a member that cannot start with https peer URLs returns to http', async ({ onTestFinished }) => {
-    const { world, apply } = await httpCluster(defaultEtcdVersion, 'separate', 3, (node) => {
-      const etcdBinary = join(node.dir, 'etcd');
-      const script = `#!/bin/sh\ncase "$ETCD_LISTEN_PEER_URLS" in ${node.peerURL.replace('http:', 'https:')}) export ETCD_MAX_WALS=invalid;; esac\nexec ${node.etcd} "$@"\n`;
-      writeFileSync(etcdBinary, script, { mode: 0o755 });
-      for (const tool of ['etcdctl', 'etcdutl'])
-        symlinkSync(join(dirname(node.etcd), tool), join(node.dir, tool));
-      node.configure({ etcdBinary });
-    });
-    onTestFinished(() => world.close());
-    await world.roundWithoutOutage(async () =>
-      expectExit(await apply(advertiseHttp, '--yes'), 3, 'failed after the change and was rolled back'),
-    );
-    expectExit(await apply(allHttp, '--dry-run', '--exit-code'), 0);
+test('a member that cannot start with https peer URLs returns to http', async ({ onTestFinished }) => {
+  const { world, apply } = await httpCluster(defaultEtcdVersion, 'separate', 3, (node) => {
+    const etcdBinary = join(node.dir, 'etcd');
+    const script = `#!/bin/sh\ncase "$ETCD_LISTEN_PEER_URLS" in ${node.peerURL.replace('http:', 'https:')}) export ETCD_MAX_WALS=invalid;; esac\nexec ${node.etcd} "$@"\n`;
+    writeFileSync(etcdBinary, script, { mode: 0o755 });
+    for (const tool of ['etcdctl', 'etcdutl'])
+      symlinkSync(join(dirname(node.etcd), tool), join(node.dir, tool));
+    node.configure({ etcdBinary });
   });
+  onTestFinished(() => world.close());
+  await world.roundWithoutOutage(async () =>
+    expectExit(await apply(advertiseHttp, '--yes'), 3, 'failed after the change and was rolled back'),
+  );
+  expectExit(await apply(allHttp, '--dry-run', '--exit-code'), 0);
+});
 
-if (scenario === 'maintenance' && needs('etcd 3.4.23', 'etcd 3.5.30'))
+if (needs('etcd 3.4.23', 'etcd 3.5.30'))
   test('maintenance commands work while clients and peers use http', async ({ onTestFinished }) => {
     const { world, topology, applyWords, endpoints, listed, putOverHttp } = await httpCluster(
       '3.4.23',

@@ -2,7 +2,6 @@
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { expectExit, rotatingEtcdVersion, type TestNode } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
 import type { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { advertiseHttp, httpCluster, listenHttp } from '../worlds/loopback/http-cluster.js';
@@ -74,13 +73,11 @@ describe(`etcd ${version}, ${ports} ports`, () => {
     expect(await subject.hardening()).toEqual([]);
   });
 
-  if (rotatingVariant([false, false, true, false])) {
-    test('plaintext can be enabled again, with a warning', async () => {
-      expectExit(await subject.apply(listenHttp, '--yes'), 0, /warning: .*http:\/\/127/);
-      expect(await subject.putOverHttp(subject.endpoints[0]!)).toBe(0);
-      // Only the agents and etcd itself are connected now.
-      for (const node of world.nodes) world.admin(node).close();
-      expectExit(await subject.apply(undefined, '--dry-run'), 0);
-    });
-  }
+  test('plaintext can be enabled again, with a warning', async () => {
+    expectExit(await subject.apply(listenHttp, '--yes'), 0, /warning: .*http:\/\/127/);
+    expect(await subject.putOverHttp(subject.endpoints[0]!)).toBe(0);
+    // Only the agents and etcd itself are connected now.
+    for (const node of world.nodes) world.admin(node).close();
+    expectExit(await subject.apply(undefined, '--dry-run'), 0);
+  });
 });

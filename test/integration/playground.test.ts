@@ -26,10 +26,6 @@ import {
   startProgram,
   waitFor,
 } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
-import { testSampler } from '../support/test-sampler.js';
-
-const sampledTest = testSampler(6);
 
 const { etcd, etcdctl } = etcdBinaries(defaultEtcdVersion);
 let home: string;
@@ -118,7 +114,7 @@ describe('playground', () => {
       );
     });
 
-    sampledTest('--kill: etcd is restarted as the same member', async () => {
+    test('--kill: etcd is restarted as the same member', async () => {
       const before = pidOf('etcd1');
       const outcome = await breakIt('etcd1', '--kill', '-o', 'json');
       expectExit(outcome, 0, 'killed etcd', 'is a healthy voter');
@@ -136,21 +132,21 @@ describe('playground', () => {
       expect(report.story.length).toBeGreaterThan(4);
     });
 
-    sampledTest('--corrupt: the agent finds the damaged WAL record and replaces the member', async () => {
+    test('--corrupt: the agent finds the damaged WAL record and replaces the member', async () => {
       const outcome = await breakIt('follower', '--corrupt', '-o', 'json');
       expectExit(outcome, 0, /replacing the member: its WAL is damaged/);
       const { memberBefore, memberAfter } = JSON.parse(outcome.stdout);
       expect(memberAfter).not.toBe(memberBefore);
     });
 
-    sampledTest('--remove: a member removed through a peer rejoins automatically', async () => {
+    test('--remove: a member removed through a peer rejoins automatically', async () => {
       const outcome = await breakIt('etcd2', '--remove', '-o', 'json');
       expectExit(outcome, 0, 'was removed manually');
       const { memberBefore, memberAfter } = JSON.parse(outcome.stdout);
       expect(memberAfter).not.toBe(memberBefore);
     });
 
-    sampledTest('--hang --no-follow returns at once and says how to undo it', async () => {
+    test('--hang --no-follow returns at once and says how to undo it', async () => {
       const before = pidOf('etcd0');
       const outcome = await breakIt('etcd0', '--hang', '--no-follow');
       expectExit(outcome, 0, `kill -CONT ${before}`, 'restarts etcd after 5s', 'events --node etcd0');
@@ -163,7 +159,7 @@ describe('playground', () => {
       );
     });
 
-    sampledTest('Ctrl-C stops the progress output of --wipe, and the repair continues', async () => {
+    test('Ctrl-C stops the progress output of --wipe, and the repair continues', async () => {
       const running = startProgram(
         programPaths.coordinator,
         ['playground', 'break', 'follower', '--wipe', '--dir', dir],
@@ -180,7 +176,7 @@ describe('playground', () => {
       );
     });
 
-    sampledTest('a hung agent is reported as unreachable, and no fault is injected', async () => {
+    test('a hung agent is reported as unreachable, and no fault is injected', async () => {
       const before = pidOf('etcd1');
       const { nodes } = JSON.parse(readFileSync(join(dir, 'playground.json'), 'utf8'));
       const { pid } = nodes.find(({ name }: { name: string }) => name === 'etcd1').agent;
@@ -191,41 +187,39 @@ describe('playground', () => {
     });
   });
 
-  if (rotatingVariant([false, false, false, false, false, true])) {
-    test('down --keep stops every process, and up resumes with the same data', async () => {
-      expectExit(await coordinator('playground', 'down', '--keep', '--dir', dir), 0);
-      expect(processesUsingDir(dir)).toEqual([]);
-      const stopped = await coordinator('playground', 'status', '--dir', dir);
-      expectExit(stopped, 5, 'agents not running: etcd0, etcd1, etcd2');
-      // While it is stopped, a member loses its data. The next up is not given the etcd path.
-      rmSync(join(dir, 'etcd1', 'data'), { recursive: true });
-      const { ETCD_BIN: _, ...env } = environment();
-      const words = ['playground', 'up', '--detach', '--dir', dir];
-      expectExit(
-        await runProgram(programPaths.coordinator, words, { env: { ...env, PATH: '/usr/bin:/bin' } }),
-        0,
-      );
-      expect((await ctl('get', 'kept', '--print-value-only')).stdout).toBe('through everything\n');
-      expect(JSON.parse(readFileSync(join(dir, 'playground.json'), 'utf8'))).toMatchObject({ etcd });
-    });
+  test('down --keep stops every process, and up resumes with the same data', async () => {
+    expectExit(await coordinator('playground', 'down', '--keep', '--dir', dir), 0);
+    expect(processesUsingDir(dir)).toEqual([]);
+    const stopped = await coordinator('playground', 'status', '--dir', dir);
+    expectExit(stopped, 5, 'agents not running: etcd0, etcd1, etcd2');
+    // While it is stopped, a member loses its data. The next up is not given the etcd path.
+    rmSync(join(dir, 'etcd1', 'data'), { recursive: true });
+    const { ETCD_BIN: _, ...env } = environment();
+    const words = ['playground', 'up', '--detach', '--dir', dir];
+    expectExit(
+      await runProgram(programPaths.coordinator, words, { env: { ...env, PATH: '/usr/bin:/bin' } }),
+      0,
+    );
+    expect((await ctl('get', 'kept', '--print-value-only')).stdout).toBe('through everything\n');
+    expect(JSON.parse(readFileSync(join(dir, 'playground.json'), 'utf8'))).toMatchObject({ etcd });
+  });
 
-    test('up does not report a removed member as unhealthy', async () => {
-      const remove = ['member', 'remove', 'etcd2', '--yes'];
-      expectExit(await coordinator('--state', join(dir, 'coordinator'), ...remove), 0);
-      const outcome = await coordinator('playground', 'up', '--detach', '--dir', dir);
-      expectExit(outcome, 0);
-      expect(outcome.stdout.match(/ is (un)?healthy/g)).toEqual([' is healthy', ' is healthy']);
-      expect(outcome.stderr, 'two members cannot survive a wipe').not.toContain('--wipe');
-    });
+  test('up does not report a removed member as unhealthy', async () => {
+    const remove = ['member', 'remove', 'etcd2', '--yes'];
+    expectExit(await coordinator('--state', join(dir, 'coordinator'), ...remove), 0);
+    const outcome = await coordinator('playground', 'up', '--detach', '--dir', dir);
+    expectExit(outcome, 0);
+    expect(outcome.stdout.match(/ is (un)?healthy/g)).toEqual([' is healthy', ' is healthy']);
+    expect(outcome.stderr, 'two members cannot survive a wipe').not.toContain('--wipe');
+  });
 
-    test('up with another etcd says that the running agents must be stopped first', async () => {
-      const other = join(home, 'tmp', 'other-etcd');
-      symlinkSync(etcd, other);
-      const outcome = await coordinator('playground', 'up', '--detach', '--dir', dir, '--etcd', other);
-      rmSync(other);
-      expectExit(outcome, 0, `playground down --keep --dir ${dir}`);
-    });
-  }
+  test('up with another etcd says that the running agents must be stopped first', async () => {
+    const other = join(home, 'tmp', 'other-etcd');
+    symlinkSync(etcd, other);
+    const outcome = await coordinator('playground', 'up', '--detach', '--dir', dir, '--etcd', other);
+    rmSync(other);
+    expectExit(outcome, 0, `playground down --keep --dir ${dir}`);
+  });
 
   test('down removes only its own files and leaves no process', async () => {
     expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
@@ -265,38 +259,32 @@ describe('playground', () => {
     return running.ended;
   }
 
-  sampledTest(
-    'foreground up prints one JSON document, serves until Ctrl-C and then removes everything',
-    async () => {
-      const outcome = await upUntil('Press Ctrl-C to stop and remove', '-o', 'json');
-      expectExit(outcome, 0, 'Stopped 1 nodes and removed');
-      expect(JSON.parse(outcome.stdout)).toMatchObject({ kind: 'Playground' });
-      expect(processesUsingDir(dir)).toEqual([]);
-      expect(existsSync(dir)).toBe(false);
-    },
-  );
+  test('foreground up prints one JSON document, serves until Ctrl-C and then removes everything', async () => {
+    const outcome = await upUntil('Press Ctrl-C to stop and remove', '-o', 'json');
+    expectExit(outcome, 0, 'Stopped 1 nodes and removed');
+    expect(JSON.parse(outcome.stdout)).toMatchObject({ kind: 'Playground' });
+    expect(processesUsingDir(dir)).toEqual([]);
+    expect(existsSync(dir)).toBe(false);
+  });
 
-  sampledTest(
-    'foreground up, once stopped by another command, exits without touching a newer playground',
-    async () => {
-      const all = ['playground', 'up', '--nodes', '1', '--dir', dir];
-      const running = startProgram(programPaths.coordinator, all, { env: environment() });
-      await new Promise<void>((resolve) => {
-        running.onLine((line) => {
-          if (line.startsWith('Press Ctrl-C to stop')) resolve();
-        });
+  test('foreground up, once stopped by another command, exits without touching a newer playground', async () => {
+    const all = ['playground', 'up', '--nodes', '1', '--dir', dir];
+    const running = startProgram(programPaths.coordinator, all, { env: environment() });
+    await new Promise<void>((resolve) => {
+      running.onLine((line) => {
+        if (line.startsWith('Press Ctrl-C to stop')) resolve();
       });
-      expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
-      expectExit(await coordinator('playground', 'up', '--nodes', '1', '--detach', '--dir', dir), 0);
-      running.kill('SIGTERM');
-      expectExit(await running.ended, 0, 'stopped by another command');
-      expect((await ctl('put', 'still', 'there')).code).toBe(0);
-      expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
-    },
-  );
+    });
+    expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
+    expectExit(await coordinator('playground', 'up', '--nodes', '1', '--detach', '--dir', dir), 0);
+    running.kill('SIGTERM');
+    expectExit(await running.ended, 0, 'stopped by another command');
+    expect((await ctl('put', 'still', 'there')).code).toBe(0);
+    expectExit(await coordinator('playground', 'down', '--dir', dir), 0);
+  });
 
   for (const phase of ['Wait until all members', 'Create the CAs', 'Start 1 agents'])
-    sampledTest(`foreground up interrupted at "${phase}" exits 130 and leaves nothing behind`, async () => {
+    test(`foreground up interrupted at "${phase}" exits 130 and leaves nothing behind`, async () => {
       let outcome = await upUntil(phase);
       // Startup may finish before the signal arrives, which gives exit code 0, but not five times in a row.
       for (let retry = 1; retry <= 4 && outcome.code === 0; retry += 1) outcome = await upUntil(phase);
@@ -305,7 +293,7 @@ describe('playground', () => {
       expect(existsSync(dir)).toBe(false);
     });
 
-  sampledTest('an interrupted up --detach stops its processes and keeps the directory', async () => {
+  test('an interrupted up --detach stops its processes and keeps the directory', async () => {
     expectExit(await upUntil('Start 1 agents', '--detach'), 130, `kept ${dir}`, `playground up --dir ${dir}`);
     expect(processesUsingDir(dir)).toEqual([]);
     expect(existsSync(dir)).toBe(true);
@@ -313,7 +301,7 @@ describe('playground', () => {
     expect(existsSync(dir)).toBe(false);
   });
 
-  sampledTest('Ctrl-C stops a pre-existing playground and keeps its data', async () => {
+  test('Ctrl-C stops a pre-existing playground and keeps its data', async () => {
     expectExit(await coordinator('playground', 'up', '--nodes', '1', '--detach', '--dir', dir), 0);
     expect((await ctl('put', 'kept', 'again')).code).toBe(0);
     expectExit(await coordinator('playground', 'down', '--keep', '--dir', dir), 0);
@@ -382,7 +370,7 @@ describe('demo', () => {
     expectExit(await coordinator('playground', 'demo', '--nodes', '2'), 2, 'at least 3 nodes');
   });
 
-  sampledTest('exits 130 and cleans up if interrupted during the repair', async () => {
+  test('exits 130 and cleans up if interrupted during the repair', async () => {
     const running = startProgram(programPaths.coordinator, ['playground', 'demo'], { env: environment() });
     running.onLine((line) => {
       if (line.includes('replacing the member')) running.kill('SIGINT');
@@ -393,7 +381,7 @@ describe('demo', () => {
   });
 
   // The `playground up` tests cover the other phases.
-  sampledTest('exits 130 and cleans up if interrupted while etcd starts', async () => {
+  test('exits 130 and cleans up if interrupted while etcd starts', async () => {
     const running = startProgram(programPaths.coordinator, ['playground', 'demo'], { env: environment() });
     running.onLine((line) => {
       if (line.startsWith('Wait until all members') && line.endsWith(' ...')) running.kill('SIGINT');
@@ -404,7 +392,7 @@ describe('demo', () => {
   });
 });
 
-sampledTest('the README playground commands work verbatim in a new shell in a checkout', async () => {
+test('the README playground commands work verbatim in a new shell in a checkout', async () => {
   const readme = readFileSync(join(repoRoot, 'README.md'), 'utf8');
   const block = [...readme.matchAll(/^```\n([\s\S]*?)^```$/gm)].find(([, text]) =>
     text!.includes('playground up'),

@@ -12,8 +12,6 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
-import { testSampler } from '../support/test-sampler.js';
 import {
   archiveSegmentPaths,
   bootstrapWithArchiving,
@@ -29,8 +27,6 @@ import {
   waitMs,
   workerPid,
 } from '../worlds/history/archived-cluster.js';
-
-const sampledTest = testSampler(4);
 
 const confirmed = ['--yes', '--confirm', 'test'];
 
@@ -151,44 +147,42 @@ describe('a cluster without an archive', () => {
   });
 });
 
-if (rotatingVariant([false, false, false, true])) {
-  describe('a cluster whose first agent has missed a delete', () => {
-    let cluster: TestCluster;
+describe('a cluster whose first agent has missed a delete', { tags: 'extended' }, () => {
+  let cluster: TestCluster;
 
-    beforeAll(async () => {
-      cluster = await testCluster({ nodes: 2 });
-      await cluster.prepare();
-      await cluster.must(['bootstrap', '--yes']);
-      const timelineOf = (node: string) => join(cluster.node(node).stateDir, 'timeline');
-      await waitFor('the first sample', () => existsSync(timelineOf('etcd1')), waitMs);
-      await cluster.node('etcd0').terminateAgent();
-      rmSync(timelineOf('etcd0'), { recursive: true, force: true });
-      await putKey(cluster, '/app/key');
-      await etcdctl(cluster, 'del', '/app/key');
-      await cluster.startAgents();
-      // `data log` tries the first of the healthy hosts.
-      const areHealthy = async () => {
-        const { nodes } = JSON.parse((await cluster.coordinator(['heal', 'status', '-o', 'json'])).stdout);
-        return nodes.filter(({ view }: HealStatus) => view?.etcd === 'healthy').length === 2;
-      };
-      await waitFor('both agents to report a healthy member', areHealthy, waitMs, 500);
-      return () => cluster.close();
-    });
-
-    test('data log takes the time and the user from another host', async () => {
-      const log = await cluster.must(['data', 'log', '/app/']);
-      expect(log.stderr).toContain('Read the history on etcd0');
-      expect(log.stdout).toMatch(/^\d{4}-\S+ +\d+ +delete +root +\/app\/key$/m);
-    });
-
-    test('data log lists the delete without them if the other agent is down', async () => {
-      await cluster.node('etcd1').terminateAgent();
-      const log = await cluster.must(['data', 'log', '/app/', '--since', '1h']);
-      expect(log.stdout).toMatch(/^- +\d+ +delete +- +\/app\/key$/m);
-      expect(log.stderr).toContain('was not monitoring etcd, and may be outside the period');
-    });
+  beforeAll(async () => {
+    cluster = await testCluster({ nodes: 2 });
+    await cluster.prepare();
+    await cluster.must(['bootstrap', '--yes']);
+    const timelineOf = (node: string) => join(cluster.node(node).stateDir, 'timeline');
+    await waitFor('the first sample', () => existsSync(timelineOf('etcd1')), waitMs);
+    await cluster.node('etcd0').terminateAgent();
+    rmSync(timelineOf('etcd0'), { recursive: true, force: true });
+    await putKey(cluster, '/app/key');
+    await etcdctl(cluster, 'del', '/app/key');
+    await cluster.startAgents();
+    // `data log` tries the first of the healthy hosts.
+    const areHealthy = async () => {
+      const { nodes } = JSON.parse((await cluster.coordinator(['heal', 'status', '-o', 'json'])).stdout);
+      return nodes.filter(({ view }: HealStatus) => view?.etcd === 'healthy').length === 2;
+    };
+    await waitFor('both agents to report a healthy member', areHealthy, waitMs, 500);
+    return () => cluster.close();
   });
-}
+
+  test('data log takes the time and the user from another host', async () => {
+    const log = await cluster.must(['data', 'log', '/app/']);
+    expect(log.stderr).toContain('Read the history on etcd0');
+    expect(log.stdout).toMatch(/^\d{4}-\S+ +\d+ +delete +root +\/app\/key$/m);
+  });
+
+  test('data log lists the delete without them if the other agent is down', async () => {
+    await cluster.node('etcd1').terminateAgent();
+    const log = await cluster.must(['data', 'log', '/app/', '--since', '1h']);
+    expect(log.stdout).toMatch(/^- +\d+ +delete +- +\/app\/key$/m);
+    expect(log.stderr).toContain('was not monitoring etcd, and may be outside the period');
+  });
+});
 
 describe('a cluster with snapshots.continuous', () => {
   let cluster: TestCluster;
@@ -219,7 +213,9 @@ describe('a cluster with snapshots.continuous', () => {
     expect(cluster.nodes.map(archiveSegmentPaths)).toEqual(before);
   });
 
-  sampledTest('a compacted delete is found in the archive and undone, even with one agent down', async () => {
+  test('a compacted delete is found in the archive and undone, even with one agent down', {
+    tags: 'extended',
+  }, async () => {
     await cluster.node('etcd0').terminateAgent();
     const log = await cluster.must(['data', 'log', '/app/', '--since', '1h']);
     expect(log.stdout.match(/create|delete/g)).toEqual(['create', 'create', 'create', 'delete']);
@@ -229,7 +225,9 @@ describe('a cluster with snapshots.continuous', () => {
     await waitForRecoveryWindows(cluster, await putKey(cluster, '/later', 'later'));
   });
 
-  sampledTest('end is the last acknowledged write, and the plan fixes its revision', async () => {
+  test('end is the last acknowledged write, and the plan fixes its revision', {
+    tags: 'extended',
+  }, async () => {
     const revision = String(await putKey(cluster, '/later', 'later'));
     expect(await json(cluster, 'snapshot', 'verify', '--until', 'end')).toMatchObject({
       until: { revision },
@@ -272,44 +270,41 @@ describe('a cluster with snapshots.continuous', () => {
     for (const [at, path] of paths.entries()) writeFileSync(path, saved[at]!);
   });
 
-  sampledTest(
-    'an interrupted restore to a time resumes, raises the revision and leaves the abandoned history restorable',
-    async () => {
-      const newest = await putKey(cluster, '/later', 'abandoned');
-      const args = ['restore', '--until', beforeDelete, ...confirmed];
-      const running = cluster.startCoordinator(args);
-      await waitFor('the restore to begin', () => 'underWay' in cluster.record()!, waitMs, 5);
-      process.kill(running.pid, 'SIGKILL');
-      expect((await running.ended).stderr).toMatch(
-        new RegExp(`is revision ${revisions[2]}, the state at [^]* newest revisions will be lost`),
-      );
-      await cluster.must(args);
-      expect([await valuesWithPrefix(cluster, '/app/'), await valuesWithPrefix(cluster, '/later')]).toEqual([
-        ['a', 'b', 'c'],
-        [],
-      ]);
-      await waitForRecoveryWindows(cluster);
-      const raised = await putKey(cluster, '/raised');
-      // The first snapshot after a restore must not precede the archive, which would leave a gap.
-      expect((await waitForRecoveryWindows(cluster, raised)).filter(({ current }) => current)).toHaveLength(
-        2,
-      );
-      expect(raised).toBeGreaterThan(newest);
-      expect((await json(cluster, 'snapshot', 'verify', '--until', String(raised))).content.revision).toBe(
-        String(raised),
-      );
+  test('an interrupted restore to a time resumes, raises the revision and leaves the abandoned history restorable', {
+    tags: 'extended',
+  }, async () => {
+    const newest = await putKey(cluster, '/later', 'abandoned');
+    const args = ['restore', '--until', beforeDelete, ...confirmed];
+    const running = cluster.startCoordinator(args);
+    await waitFor('the restore to begin', () => 'underWay' in cluster.record()!, waitMs, 5);
+    process.kill(running.pid, 'SIGKILL');
+    expect((await running.ended).stderr).toMatch(
+      new RegExp(`is revision ${revisions[2]}, the state at [^]* newest revisions will be lost`),
+    );
+    await cluster.must(args);
+    expect([await valuesWithPrefix(cluster, '/app/'), await valuesWithPrefix(cluster, '/later')]).toEqual([
+      ['a', 'b', 'c'],
+      [],
+    ]);
+    await waitForRecoveryWindows(cluster);
+    const raised = await putKey(cluster, '/raised');
+    // The first snapshot after a restore must not precede the archive, which would leave a gap.
+    expect((await waitForRecoveryWindows(cluster, raised)).filter(({ current }) => current)).toHaveLength(2);
+    expect(raised).toBeGreaterThan(newest);
+    expect((await json(cluster, 'snapshot', 'verify', '--until', String(raised))).content.revision).toBe(
+      String(raised),
+    );
 
-      const refused = await cluster.coordinator([
-        'data',
-        'restore',
-        '/later',
-        '--until',
-        String(newest),
-        '--yes',
-      ]);
-      expectOutput(refused, 6, 'uses the data from before a restore');
-      expectOutput(await runSuggestedCommand(refused, '--yes'), 0);
-      expect(await valuesWithPrefix(cluster, '/later')).toEqual(['abandoned']);
-    },
-  );
+    const refused = await cluster.coordinator([
+      'data',
+      'restore',
+      '/later',
+      '--until',
+      String(newest),
+      '--yes',
+    ]);
+    expectOutput(refused, 6, 'uses the data from before a restore');
+    expectOutput(await runSuggestedCommand(refused, '--yes'), 0);
+    expect(await valuesWithPrefix(cluster, '/later')).toEqual(['abandoned']);
+  });
 });

@@ -9,18 +9,11 @@ import { expect, test } from 'vitest';
 import { type EtcdVersion, etcdBinaries } from '../support/etcd-binaries.js';
 import { skewedClockEnv, skipWithoutFaketime } from '../support/faketime.js';
 import { programPaths } from '../support/programs.js';
-import { rotatingSample } from '../support/rotation.js';
 import { rcloneBinary } from '../support/s3-server.js';
 import { needs } from '../tools/needs.js';
 
 const isRoot = needs('root');
 const hasS3 = needs('s3');
-
-/**
- * Every run opens formats 1 and 2 and the latest release's format, and stops at `exit_unless_selected`. The selected
- * formats run their whole test.
- */
-const selected = rotatingSample([3, 5, 4, 7, 8, 10, 6, 9, 1, 11, 2, 12], 6);
 
 /** Serves a fixture's copy of its bucket. */
 const serveBucket = `
@@ -42,7 +35,6 @@ coordinator snapshot verify snapshot.db
 coordinator --state imported state import state.sealed --passphrase-file passphrase
 cmp imported/ca/etcd-root-ca.pem playground/coordinator/ca/etcd-root-ca.pem
 echo "imported: $(coordinator --state imported status 2>&1 | head -1)"
-exit_unless_selected
 "$ETCDCTL" put key/5 lost-by-the-restore
 coordinator restore snapshot.db --yes --confirm playground
 echo "restored: $("$ETCDCTL" get key/ --prefix --print-value-only | tr '\\n' ' ')"
@@ -52,7 +44,7 @@ echo "restored: $("$ETCDCTL" get key/ --prefix --print-value-only | tr '\\n' ' '
     expect(stdout).toMatch(/Cluster playground .*: 3 of 3 voters healthy/);
     // The first release recorded this event, so it keeps that release's wording.
     expect(stdout).toContain('the WAL that was in the data dir is gone');
-    if (selected.includes(1)) expect(stdout).toContain('restored: value-1 value-2 value-3 after-repair');
+    expect(stdout).toContain('restored: value-1 value-2 value-3 after-repair');
     expect(stdout).toMatch(/imported: Cluster playground/);
   },
 );
@@ -82,7 +74,6 @@ clients opened
 coordinator certs rotate-ca --yes
 clients rotated
 coordinator snapshot list | grep snapshot.db
-exit_unless_selected
 coordinator certs client kept
 coordinator certs rotate-ca --finish --yes
 test ! -e "$COORDINATOR_STATE/ca/rotation.json"
@@ -99,21 +90,20 @@ echo "restored: $(keys)"
     expect(stdout).not.toMatch(/cannot (be )?read|unreadable/);
     expect(stdout).not.toMatch(/certificate \w+: revoked/);
     for (const stage of ['opened', 'rotated']) expect(stdout).toContain(`${stage}: kept 3, revoked 0\n`);
-    if (!selected.includes(2)) return;
     expect(stdout).toContain('finished: kept 3, revoked 0\n');
     expect(stdout).toContain('restored: value-1 value-2 value-3\n');
     expect(stdout).toContain('advice: 0\n');
   },
 );
 
-if (selected.includes(3)) {
-  test.runIf(isRoot)(
-    'a settings change left unfinished by an earlier release (storage format 3) is recognized',
-    () => {
-      const stdout = runFixture(
-        3,
-        '3.5.30',
-        `
+test.runIf(isRoot)(
+  'a settings change left unfinished by an earlier release (storage format 3) is recognized',
+  { tags: 'extended' },
+  () => {
+    const stdout = runFixture(
+      3,
+      '3.5.30',
+      `
     coordinator status || true
     coordinator --state imported state import state.sealed --passphrase-file passphrase
     coordinator snapshot verify snapshot.db
@@ -123,23 +113,22 @@ if (selected.includes(3)) {
     coordinator status
     echo "changed: $(grep -rl --include etcd.conf 'ETCD_MAX_TXN_OPS=.*1024' playground | wc -l)"
   `,
-      );
-      expect(stdout).toContain('unfinished change: apply');
-      expect(stdout).toContain('changed: 3\n');
-      expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
-    },
-  );
-}
+    );
+    expect(stdout).toContain('unfinished change: apply');
+    expect(stdout).toContain('changed: 3\n');
+    expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+  },
+);
 
-if (selected.includes(4)) {
-  test.runIf(isRoot)(
-    "a CA rotation begun by an earlier release (storage format 4) can be aborted after importing that release's state export",
-    ({ skip }) => {
-      skipWithoutFaketime(skip);
-      const stdout = runFixture(
-        4,
-        '3.5.30',
-        `
+test.runIf(isRoot)(
+  "a CA rotation begun by an earlier release (storage format 4) can be aborted after importing that release's state export",
+  { tags: 'extended' },
+  ({ skip }) => {
+    skipWithoutFaketime(skip);
+    const stdout = runFixture(
+      4,
+      '3.5.30',
+      `
     export COORDINATOR_STATE=$PWD/imported
     coordinator state import state.sealed --passphrase-file passphrase
     coordinator certs rotate-ca --abort --yes
@@ -151,21 +140,20 @@ if (selected.includes(4)) {
     }
     echo "kept: $(keys kept 30s), revoked: $(keys revoked 2s)."
   `,
-        dayAfterFixture(),
-      );
-      expect(stdout).toContain('kept: value-1 value-2 value-3 after-snapshot, revoked: .');
-    },
-  );
-}
+      dayAfterFixture(),
+    );
+    expect(stdout).toContain('kept: value-1 value-2 value-3 after-snapshot, revoked: .');
+  },
+);
 
-if (selected.includes(5)) {
-  test.runIf(isRoot)(
-    'a cluster from an earlier release (storage format 5) with DNS names, a peer address and separate WAL directories still works',
-    () => {
-      const stdout = runFixture(
-        5,
-        '3.5.30',
-        `
+test.runIf(isRoot)(
+  'a cluster from an earlier release (storage format 5) with DNS names, a peer address and separate WAL directories still works',
+  { tags: 'extended' },
+  () => {
+    const stdout = runFixture(
+      5,
+      '3.5.30',
+      `
     keys() (eval "$(coordinator env)"; "$ETCDCTL" get key/ --prefix --print-value-only | xargs)
     echo "keys: $(keys)"
     coordinator --state imported state import state.sealed --passphrase-file passphrase
@@ -174,22 +162,21 @@ if (selected.includes(5)) {
     echo "restored: $(keys)"
     readlink playground/etcd0/data/member/wal
   `,
-      );
-      expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
-      expect(stdout).toContain('restored: value-1 value-2 value-3\n');
-      expect(stdout).toContain('/tmp/etcd-agent-format-5/wal/etcd0/');
-    },
-  );
-}
+    );
+    expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+    expect(stdout).toContain('restored: value-1 value-2 value-3\n');
+    expect(stdout).toContain('/tmp/etcd-agent-format-5/wal/etcd0/');
+  },
+);
 
-if (selected.includes(6)) {
-  test.runIf(isRoot)(
-    'a cluster adopted by an earlier release (storage format 6) still works with its plaintext port and password login',
-    () => {
-      const stdout = runFixture(
-        6,
-        '3.5.30',
-        `
+test.runIf(isRoot)(
+  'a cluster adopted by an earlier release (storage format 6) still works with its plaintext port and password login',
+  { tags: 'extended' },
+  () => {
+    const stdout = runFixture(
+      6,
+      '3.5.30',
+      `
     keys() (eval "$(coordinator env)"; "$ETCDCTL" get key/ --prefix --print-value-only | xargs)
     status() { coordinator "$@" status -o json | tr -d ' \\n'; }
     echo "keys: $(keys)"
@@ -199,22 +186,21 @@ if (selected.includes(6)) {
     coordinator apply -f hardened.yaml --yes
     echo "hardened: $(keys) $(status | grep -o '"hardening":[^,]*')"
   `,
-      );
-      expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
-      expect(stdout).toContain('imported: "adoption":{"stage":"taken"\n');
-      expect(stdout).toContain('hardened: value-1 value-2 value-3 after-snapshot "hardening":[]\n');
-    },
-  );
-}
+    );
+    expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+    expect(stdout).toContain('imported: "adoption":{"stage":"taken"\n');
+    expect(stdout).toContain('hardened: value-1 value-2 value-3 after-snapshot "hardening":[]\n');
+  },
+);
 
-if (selected.includes(7)) {
-  test.runIf(isRoot && hasS3)(
-    'format 7 opens with its bucket and recovery file, and uploads continue',
-    () => {
-      const stdout = runFixture(
-        7,
-        '3.5.30',
-        `
+test.runIf(isRoot && hasS3)(
+  'format 7 opens with its bucket and recovery file, and uploads continue',
+  { tags: 'extended' },
+  () => {
+    const stdout = runFixture(
+      7,
+      '3.5.30',
+      `
     ${serveBucket}
     etcdctl() (eval "$(coordinator env)"; "$ETCDCTL" "$@")
     export COORDINATOR_RECOVERY_FILE=recovery.txt
@@ -226,22 +212,21 @@ if (selected.includes(7)) {
     coordinator backup verify
     echo "topology: $(coordinator --state imported topology | grep -c -e emergencyRetention -e credentialsFile)"
   `,
-        { RCLONE: rcloneBinary() },
-      );
-      expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
-      expect(stdout).toContain('topology: 2\n');
-    },
-  );
-}
+      { RCLONE: rcloneBinary() },
+    );
+    expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+    expect(stdout).toContain('topology: 2\n');
+  },
+);
 
-if (selected.includes(8)) {
-  test.runIf(isRoot)(
-    'metrics certificates and a webhook from an earlier release (storage format 8) still work, and its agent CA rotation completes',
-    () => {
-      const stdout = runFixture(
-        8,
-        '3.5.30',
-        `
+test.runIf(isRoot)(
+  'metrics certificates and a webhook from an earlier release (storage format 8) still work, and its agent CA rotation completes',
+  { tags: 'extended' },
+  () => {
+    const stdout = runFixture(
+      8,
+      '3.5.30',
+      `
     setpriv --pdeathsig KILL "$NODE" -e "http.createServer((q, a) => { console.log(q.url); a.end(); }).listen(9000, '127.0.0.1', () => console.log('ready'))" > posted 2>&1 &
     timeout 60 sh -c 'until grep -qs ready posted; do sleep 0.2; done'
     scrape() {
@@ -260,17 +245,18 @@ if (selected.includes(8)) {
     coordinator certs rotate-ca --finish --yes
     echo "rotated: kept $(scrape kept), previous $(scrape previous)"
   `,
-      );
-      expect(stdout).toContain('keys: value-1 value-2 value-3\n');
-      expect(stdout).toContain('opened: kept 200, revoked 403\n');
-      expect(stdout).toContain('posted to: /fixture\n');
-      expect(stdout).toContain('rotated: kept 200, previous 401\n');
-    },
-  );
-}
+    );
+    expect(stdout).toContain('keys: value-1 value-2 value-3\n');
+    expect(stdout).toContain('opened: kept 200, revoked 403\n');
+    expect(stdout).toContain('posted to: /fixture\n');
+    expect(stdout).toContain('rotated: kept 200, previous 401\n');
+  },
+);
 
-if (selected.includes(9)) {
-  test.runIf(isRoot)('data in on-disk format 9 opens after a restore, and keeps its snapshot history', () => {
+test.runIf(isRoot)(
+  'data in on-disk format 9 opens after a restore, and keeps its snapshot history',
+  { tags: 'extended' },
+  () => {
     const stdout = runFixture(
       9,
       '3.5.30',
@@ -290,17 +276,17 @@ if (selected.includes(9)) {
     expect(stdout).toContain('keys: value-1 value-2 value-3\n');
     expect(stdout).toContain('emergencyRetention: auto');
     expect(stdout).toContain('undone: value-1 value-2 value-3 lost-by-the-restore\n');
-  });
-}
+  },
+);
 
-if (selected.includes(10)) {
-  test.runIf(isRoot && hasS3)(
-    'format 10 opens, and its log archive replays to a point in time on the hosts and in the bucket',
-    () => {
-      const stdout = runFixture(
-        10,
-        '3.5.30',
-        `
+test.runIf(isRoot && hasS3)(
+  'format 10 opens, and its log archive replays to a point in time on the hosts and in the bucket',
+  { tags: 'extended' },
+  () => {
+    const stdout = runFixture(
+      10,
+      '3.5.30',
+      `
     ${serveBucket}
     etcdctl() (eval "$(coordinator env)"; "$ETCDCTL" "$@")
     keys() { etcdctl get key/ --prefix --print-value-only | xargs; }
@@ -318,26 +304,25 @@ if (selected.includes(10)) {
     echo "from the bucket: $(keys)"
     coordinator apply -f playground/cluster.yaml --converge --yes
   `,
-        { RCLONE: rcloneBinary() },
-      );
-      expect(stdout).toContain('keys: value-1 value-3 after-snapshot after-delete\n');
-      expect(stdout).toMatch(/^2026-12-27T20:22:4\dZ +16 +delete +root +key\/2$/m);
-      for (const setting of ['slowThreshold: 5s', 'moveSlowLeader: false', 'continuous: true'])
-        expect(stdout).toContain(setting);
-      expect(stdout).toContain('from a host: value-1 value-2 value-3 after-snapshot\n');
-      expect(stdout).toContain('from the bucket: value-1 value-3 after-snapshot after-delete\n');
-    },
-  );
-}
+      { RCLONE: rcloneBinary() },
+    );
+    expect(stdout).toContain('keys: value-1 value-3 after-snapshot after-delete\n');
+    expect(stdout).toMatch(/^2026-12-27T20:22:4\dZ +16 +delete +root +key\/2$/m);
+    for (const setting of ['slowThreshold: 5s', 'moveSlowLeader: false', 'continuous: true'])
+      expect(stdout).toContain(setting);
+    expect(stdout).toContain('from a host: value-1 value-2 value-3 after-snapshot\n');
+    expect(stdout).toContain('from the bucket: value-1 value-3 after-snapshot after-delete\n');
+  },
+);
 
-if (selected.includes(11)) {
-  test.runIf(isRoot)(
-    'format 11 opens after a restore that paused Patroni, and the restore can be undone',
-    () => {
-      const stdout = runFixture(
-        11,
-        '3.5.30',
-        `
+test.runIf(isRoot)(
+  'format 11 opens after a restore that paused Patroni, and the restore can be undone',
+  { tags: 'extended' },
+  () => {
+    const stdout = runFixture(
+      11,
+      '3.5.30',
+      `
     values() (eval "$(coordinator env)"; "$ETCDCTL" get "$1" --prefix --print-value-only | xargs)
     echo "keys: $(values key/)"
     echo "config: $(values /service/pg/config)"
@@ -348,14 +333,13 @@ if (selected.includes(11)) {
     coordinator restore undo --yes --confirm playground
     echo "undone: $(values key/)"
   `,
-      );
-      expect(stdout).toContain('keys: value-1 value-2 value-3\n');
-      expect(stdout).toMatch(/^config: .*pause:true/m);
-      expect(stdout).toContain('"restoredRevision": "15"');
-      expect(stdout).toContain('undone: value-1 value-2 value-3 lost-by-the-restore\n');
-    },
-  );
-}
+    );
+    expect(stdout).toContain('keys: value-1 value-2 value-3\n');
+    expect(stdout).toMatch(/^config: .*pause:true/m);
+    expect(stdout).toContain('"restoredRevision": "15"');
+    expect(stdout).toContain('undone: value-1 value-2 value-3 lost-by-the-restore\n');
+  },
+);
 
 test.runIf(isRoot)(
   'format 12 opens with its damaged backups and an open dispute, which the operator can settle',
@@ -371,7 +355,6 @@ test.runIf(isRoot)(
     coordinator --state imported state import state.sealed --passphrase-file passphrase
     grep configDigests imported/bootstrap.json
     coordinator snapshot verify snapshot.db
-    exit_unless_selected
     coordinator member move-leader etcd0
     for node in etcd1 etcd2; do coordinator member replace $node --yes; done
     echo "settled: $(values disputed)"
@@ -380,7 +363,7 @@ test.runIf(isRoot)(
     expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
     expect(stdout).toContain('to keep the data of etcd0');
     expect(stdout).toContain('"kind": "altered"');
-    if (selected.includes(12)) expect(stdout).toContain('settled: first-second\n');
+    expect(stdout).toContain('settled: first-second\n');
   },
 );
 
@@ -402,7 +385,6 @@ function runFixture(
 exec 2>&1
 ip link set lo up
 coordinator() { timeout 300 "$NODE" "$COORDINATOR" "$@"; }
-exit_unless_selected() { ${selected.includes(format)} || exit 0; }
 tar -C /tmp -xmzf "$ARCHIVE"
 cd ${dir}
 if [ -d wal ]; then mount --bind wal wal; fi

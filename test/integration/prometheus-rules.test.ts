@@ -8,7 +8,6 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { createWorkspace } from '../support/index.js';
 import { repoRoot } from '../support/programs.js';
-import { rotatingSample } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import {
   type AlertScenario,
@@ -59,10 +58,7 @@ if (needs('prometheus')) {
   });
 
   test('a second, healthy cluster in the same Prometheus neither hides nor duplicates the alerts of a failing cluster', async () => {
-    for (const scenario of rotatingSample(
-      outageScenarios.filter(({ minutes }) => minutes <= 15),
-      3,
-    ))
+    for (const scenario of outageScenarios.filter(({ minutes }) => minutes <= 15))
       await evaluate(scenario, 'prod-2');
   });
 

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { pasteCommand } from '../support/advice.js';
 import { clusterForTest, expectExit, rotatingEtcdVersion, type TestCluster } from '../support/index.js';
 import { interruptAt } from '../support/interruption.js';
-import { rotatingSample, rotatingVariant } from '../support/rotation.js';
+import { rotatingSample } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { loseAddresses, powerOff } from '../worlds/loopback/faults.js';
 import { BackgroundWriter } from '../worlds/loopback/writer.js';
@@ -21,7 +21,6 @@ const phases = [
   'Restore the snapshot',
   'Start etcd',
 ];
-const secondCase = rotatingVariant(['none', 'none', 'none', 'single host', 'single host', 'lost host']);
 
 test('three hosts with new addresses keep every acknowledged write, even if the command is killed', async (context) => {
   const cluster = await clusterForTest(context, { version: rotatingEtcdVersion('3.5.30') });
@@ -59,38 +58,34 @@ test('three hosts with new addresses keep every acknowledged write, even if the 
   await expectMoved(cluster);
 });
 
-if (secondCase === 'single host') {
-  test('a single host with a new address keeps its keys and their history', async (context) => {
-    const cluster = await clusterForTest(context, { nodes: 1 });
-    await cluster.prepare();
-    expectExit(await cluster.bootstrap(), 0);
-    const { header } = JSON.parse((await cluster.etcdctl(['put', 'key', 'first', '-w', 'json'])).stdout);
-    expectExit(await cluster.etcdctl(['put', 'key', 'second']), 0);
-    const converge = [...(await loseAddresses(cluster, context)), '--converge'];
-    expectExit(await cluster.coordinator([...converge, '--yes'], longTimeout), 2, '--confirm test');
-    await killAt(cluster, [...converge, ...confirmed], 'Restore the snapshot');
-    await cluster.must([...converge, ...confirmed], longTimeout);
-    expect((await cluster.etcdctl(['get', 'key'])).stdout).toBe('key\nsecond\n');
-    expect((await cluster.etcdctl(['get', 'key', `--rev=${header.revision}`])).stdout).toBe('key\nfirst\n');
-    await expectMoved(cluster);
-  });
-}
+test('a single host with a new address keeps its keys and their history', async (context) => {
+  const cluster = await clusterForTest(context, { nodes: 1 });
+  await cluster.prepare();
+  expectExit(await cluster.bootstrap(), 0);
+  const { header } = JSON.parse((await cluster.etcdctl(['put', 'key', 'first', '-w', 'json'])).stdout);
+  expectExit(await cluster.etcdctl(['put', 'key', 'second']), 0);
+  const converge = [...(await loseAddresses(cluster, context)), '--converge'];
+  expectExit(await cluster.coordinator([...converge, '--yes'], longTimeout), 2, '--confirm test');
+  await killAt(cluster, [...converge, ...confirmed], 'Restore the snapshot');
+  await cluster.must([...converge, ...confirmed], longTimeout);
+  expect((await cluster.etcdctl(['get', 'key'])).stdout).toBe('key\nsecond\n');
+  expect((await cluster.etcdctl(['get', 'key', `--rev=${header.revision}`])).stdout).toBe('key\nfirst\n');
+  await expectMoved(cluster);
+});
 
-if (secondCase === 'lost host') {
-  test('if a host is lost halfway, the other two finish at their new addresses', async (context) => {
-    const cluster = await clusterForTest(context, { version: rotatingEtcdVersion('3.4.23') });
-    await cluster.prepare();
-    expectExit(await cluster.bootstrap(), 0);
-    expectExit(await cluster.etcdctl(['put', 'key', 'value']), 0);
-    await killAt(cluster, [...(await loseAddresses(cluster, context)), ...confirmed], 'Restore the snapshot');
-    await powerOff(cluster.node('etcd2'));
-    expectExit(
-      await cluster.coordinator(['restore', 'undo', '--without', 'etcd2', ...confirmed], longTimeout),
-      3,
-    );
-    expect((await cluster.etcdctl(['get', 'key'], cluster.nodes.slice(0, 2))).stdout).toBe('key\nvalue\n');
-  });
-}
+test('if a host is lost halfway, the other two finish at their new addresses', async (context) => {
+  const cluster = await clusterForTest(context, { version: rotatingEtcdVersion('3.4.23') });
+  await cluster.prepare();
+  expectExit(await cluster.bootstrap(), 0);
+  expectExit(await cluster.etcdctl(['put', 'key', 'value']), 0);
+  await killAt(cluster, [...(await loseAddresses(cluster, context)), ...confirmed], 'Restore the snapshot');
+  await powerOff(cluster.node('etcd2'));
+  expectExit(
+    await cluster.coordinator(['restore', 'undo', '--without', 'etcd2', ...confirmed], longTimeout),
+    3,
+  );
+  expect((await cluster.etcdctl(['get', 'key'], cluster.nodes.slice(0, 2))).stdout).toBe('key\nvalue\n');
+});
 
 async function killAt(cluster: TestCluster, args: readonly string[], phase: string): Promise<void> {
   const { signal, stderr } = await interruptAt(cluster, args, phase, 'SIGKILL', longTimeout);

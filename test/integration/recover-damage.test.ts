@@ -1,18 +1,12 @@
-/**
- * After a power cut, each of three members is sound, has a damaged database or WAL, or is wiped. The rotation selects a
- * sample, and `ETCD_AGENT_TEST_CASES=all` runs every case.
- */
+/** After a power cut, each of three members is sound, has a damaged database or WAL, or is wiped. */
 
 import { readdirSync, rmSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { expectExit } from '../support/expectations.js';
 import { rotatingEtcdVersion } from '../support/index.js';
-import { rotatingSample } from '../support/rotation.js';
 import { DamagedCluster, memberStates } from '../worlds/damage/damaged-cluster.js';
 
-const sample = <T>(cases: readonly T[], stride: number): readonly T[] =>
-  process.env.ETCD_AGENT_TEST_CASES === 'all' ? cases : rotatingSample(cases, stride);
 /** In the last two combinations, some writes are on no disk. */
 const recoverable = memberStates
   .flatMap((first, a) =>
@@ -21,9 +15,8 @@ const recoverable = memberStates
       .flatMap((second, b) => memberStates.slice(a + b).map((third) => [first, second, third])),
   )
   .slice(0, 18);
-const withSurvivor = recoverable.filter((states) => states.includes('sound'));
-const withoutSurvivor = recoverable.filter((states) => !states.includes('sound'));
-const losses = sample(['incomplete', 'no base'], 4);
+/** One combination with a survivor, and one without. */
+const gateCombinations = ['sound,database,wiped', 'database,database,wal'];
 const confirmed = ['--yes', '--confirm', 'test'];
 let damaged: DamagedCluster;
 const recover = (...args: string[]) =>
@@ -34,9 +27,10 @@ beforeAll(async () => {
   return () => damaged.world.close();
 }, 300_000);
 
-test.each([...sample(withSurvivor, 12), ...sample(withoutSurvivor, 6)])(
-  '%s, %s and %s: every acknowledged write returns',
-  async (...states) => {
+for (const states of recoverable)
+  test(`${states.join(', ')}: every acknowledged write returns`, {
+    tags: gateCombinations.includes(states.join()) ? [] : 'extended',
+  }, async () => {
     const { world } = damaged;
     await damaged.boot(states);
     const sound = states.filter((state) => state === 'sound').length;
@@ -52,13 +46,12 @@ test.each([...sample(withSurvivor, 12), ...sample(withoutSurvivor, 6)])(
     }
     await world.waitUntilHealthy(120_000);
     for (const node of world.nodes) expect(await damaged.read(node)).toEqual(DamagedCluster.written);
-  },
-);
+  });
 
-// The header case is several times slower, so it runs less often.
-test.each([...new Set(sample(['wal', 'wal', 'header', 'wal'] as const, 4))])(
-  'damaged %s: an undo never leaves the cluster without a way to start',
-  async (part) => {
+for (const part of ['wal', 'header'])
+  test(`damaged ${part}: an undo never leaves the cluster without a way to start`, {
+    tags: part === 'wal' ? [] : 'extended',
+  }, async () => {
     const { cluster, nodes } = damaged.world;
     const state = part === 'wal' ? 'wal' : 'sound';
     await damaged.boot([state, state, state], ({ dataDir }) => {
@@ -85,33 +78,34 @@ test.each([...new Set(sample(['wal', 'wal', 'header', 'wal'] as const, 4))])(
     for (const { dataDir } of nodes) rmSync(join(dataDir, 'member', 'link'));
     expectExit(await recover(...confirmed), 0);
     for (const node of nodes) expect(await damaged.read(node)).toEqual(DamagedCluster.written);
-  },
-);
-
-if (losses.includes('incomplete'))
-  test('if the only WAL is damaged, the plan and a resumed recovery report the loss and exit 3', async () => {
-    const { cluster, nodes } = damaged.world;
-    await damaged.boot(['wiped', 'wal', 'wiped']);
-    const plan = await recover('--dry-run');
-    expectExit(plan, 3);
-    expect(plan.stdout).toMatch(/etcd1 +wal +yes.*bytes are unreadable.*Raft entries \d+ to \d+ are lost/s);
-    const running = cluster.startCoordinator(['recover', ...confirmed], { timeoutMs: 240_000 });
-    running.onLine((line) => {
-      if (line.includes('Stop etcd and move')) running.kill('SIGKILL');
-    });
-    await running.ended;
-    const resumed = await recover('--resume', '-o', 'json');
-    expectExit(resumed, 3);
-    expect(JSON.parse(resumed.stdout)).toMatchObject({ outcome: 'done', grade: 'incomplete' });
-    expect((await damaged.read(nodes[0]!)).slice(0, 130)).toEqual(DamagedCluster.written.slice(0, 130));
-    expectExit(await cluster.coordinator(['restore', 'undo', ...confirmed]), 6, 'cannot be undone');
   });
 
-if (losses.includes('no base'))
-  test('without a usable base, recover points to the command that repairs a copy', async () => {
-    await damaged.boot(['sound', 'wiped', 'wiped'], (node) => {
-      rmSync(join(node.stateDir, 'snapshots'), { recursive: true, force: true });
-      if (node.name === 'etcd0') truncateSync(join(node.dataDir, 'member', 'snap', 'db'), 3 * 4_096);
-    });
-    expectExit(await recover(...confirmed), 6, 'snapshot save salvaged.db --data-dir etcd0-data');
+test('if the only WAL is damaged, the plan and a resumed recovery report the loss and exit 3', {
+  tags: 'extended',
+}, async () => {
+  const { cluster, nodes } = damaged.world;
+  await damaged.boot(['wiped', 'wal', 'wiped']);
+  const plan = await recover('--dry-run');
+  expectExit(plan, 3);
+  expect(plan.stdout).toMatch(/etcd1 +wal +yes.*bytes are unreadable.*Raft entries \d+ to \d+ are lost/s);
+  const running = cluster.startCoordinator(['recover', ...confirmed], { timeoutMs: 240_000 });
+  running.onLine((line) => {
+    if (line.includes('Stop etcd and move')) running.kill('SIGKILL');
   });
+  await running.ended;
+  const resumed = await recover('--resume', '-o', 'json');
+  expectExit(resumed, 3);
+  expect(JSON.parse(resumed.stdout)).toMatchObject({ outcome: 'done', grade: 'incomplete' });
+  expect((await damaged.read(nodes[0]!)).slice(0, 130)).toEqual(DamagedCluster.written.slice(0, 130));
+  expectExit(await cluster.coordinator(['restore', 'undo', ...confirmed]), 6, 'cannot be undone');
+});
+
+test('without a usable base, recover points to the command that repairs a copy', {
+  tags: 'extended',
+}, async () => {
+  await damaged.boot(['sound', 'wiped', 'wiped'], (node) => {
+    rmSync(join(node.stateDir, 'snapshots'), { recursive: true, force: true });
+    if (node.name === 'etcd0') truncateSync(join(node.dataDir, 'member', 'snap', 'db'), 3 * 4_096);
+  });
+  expectExit(await recover(...confirmed), 6, 'snapshot save salvaged.db --data-dir etcd0-data');
+});

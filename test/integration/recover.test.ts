@@ -10,7 +10,7 @@ import {
   waitFor,
 } from '../support/index.js';
 import { listDirectory } from '../support/list-directory.js';
-import { rotatingSample, rotatingVariant } from '../support/rotation.js';
+import { rotatingSample } from '../support/rotation.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { powerOff, wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -38,15 +38,6 @@ const killedPhases = phases.filter(
 );
 
 const confirmed = ['--yes', '--confirm', 'test'];
-const variant = rotatingVariant([
-  'none',
-  'none',
-  'none',
-  'unreachable node',
-  'intact majority',
-  'five members',
-]);
-const count = variant === 'five members' ? 5 : 3;
 
 test('recover keeps every acknowledged write in the WAL of a survivor that is still loading', async () => {
   const { world, written } = await loseMajority(programPaths.agent);
@@ -56,7 +47,11 @@ test('recover keeps every acknowledged write in the WAL of a survivor that is st
   expect(stderr).not.toContain('discarded');
 });
 
-describe(`a cluster of ${count} members`, () => {
+describe('a cluster of 3 members', () => defineTests(3));
+
+describe('a cluster of 5 members', { tags: 'extended' }, () => defineTests(5));
+
+function defineTests(count: number): void {
   let world: HealingWorld;
   const majority = Math.floor(count / 2) + 1;
   const recover = (...more: string[]) =>
@@ -129,59 +124,59 @@ describe(`a cluster of ${count} members`, () => {
     expect(outcome.stderr).toContain('still has a quorum');
   });
 
-  if (variant === 'intact majority') {
-    test('if a majority is down with intact data, recover refuses and advises starting those members', async () => {
-      const killed = world.nodes.slice(0, majority);
-      await Promise.all(killed.map(powerOff));
-      await Promise.all(
-        killed.map((node) => {
-          // Make etcd exit immediately on every start.
-          node.configure({ etcdBinary: '/bin/false' });
-          return node.startAgent();
-        }),
-      );
-      await noQuorum();
-      const outcome = await recover(...confirmed, '-o', 'json');
-      expect(outcome.code, describeOutcome(outcome)).toBe(6);
-      const report = view(outcome);
-      expect(report.outcome).toBe('start');
-      expect(report.survivors).toHaveLength(count);
-      for (const { name } of killed)
-        expect(report.start?.find(({ node }) => node === name)?.commands).toEqual([
-          `coordinator --state ${world.cluster.stateDir} explain ${name}`,
-        ]);
-      await Promise.all(
-        killed.map(async (node) => {
-          await powerOff(node);
-          node.configure({});
-          await node.startAgent();
-        }),
-      );
-      await world.waitUntilHealthy(60_000);
-    });
-  }
+  test('if a majority is down with intact data, recover refuses and advises starting those members', {
+    tags: 'extended',
+  }, async () => {
+    const killed = world.nodes.slice(0, majority);
+    await Promise.all(killed.map(powerOff));
+    await Promise.all(
+      killed.map((node) => {
+        // Make etcd exit immediately on every start.
+        node.configure({ etcdBinary: '/bin/false' });
+        return node.startAgent();
+      }),
+    );
+    await noQuorum();
+    const outcome = await recover(...confirmed, '-o', 'json');
+    expect(outcome.code, describeOutcome(outcome)).toBe(6);
+    const report = view(outcome);
+    expect(report.outcome).toBe('start');
+    expect(report.survivors).toHaveLength(count);
+    for (const { name } of killed)
+      expect(report.start?.find(({ node }) => node === name)?.commands).toEqual([
+        `coordinator --state ${world.cluster.stateDir} explain ${name}`,
+      ]);
+    await Promise.all(
+      killed.map(async (node) => {
+        await powerOff(node);
+        node.configure({});
+        await node.startAgent();
+      }),
+    );
+    await world.waitUntilHealthy(60_000);
+  });
 
-  if (variant === 'unreachable node') {
-    test('recover requires --without or its alias --give-up for an unreachable node, which later rejoins with a new member ID', async () => {
-      const unreachable = world.nodes[count - 1]!;
-      const wiped = world.nodes.slice(0, majority - 1);
-      const previousId = await world.memberId(unreachable);
-      await powerOff(unreachable);
-      await Promise.all(wiped.map((node) => wipeDataDir(node, 'killed')));
-      await noQuorum();
-      const refused = await recover(...confirmed, '-o', 'json');
-      expect(refused.code, describeOutcome(refused)).toBe(6);
-      expect(view(refused)).toMatchObject({ outcome: 'silent', missing: [unreachable.name] });
-      const outcome = await recover(...confirmed, '--give-up', unreachable.name);
-      expect([0, 3], describeOutcome(outcome)).toContain(outcome.code);
-      const others = world.nodes.filter((node) => node !== unreachable);
-      await world.waitUntilHealthy(120_000, others);
-      await unreachable.startAgent();
-      await world.cluster.must(['recover', '--resume']);
-      await world.waitUntilHealthy(120_000);
-      expect(await world.memberId(unreachable)).not.toBe(previousId);
-    });
-  }
+  test('recover requires --without or its alias --give-up for an unreachable node, which later rejoins with a new member ID', {
+    tags: 'extended',
+  }, async () => {
+    const unreachable = world.nodes[count - 1]!;
+    const wiped = world.nodes.slice(0, majority - 1);
+    const previousId = await world.memberId(unreachable);
+    await powerOff(unreachable);
+    await Promise.all(wiped.map((node) => wipeDataDir(node, 'killed')));
+    await noQuorum();
+    const refused = await recover(...confirmed, '-o', 'json');
+    expect(refused.code, describeOutcome(refused)).toBe(6);
+    expect(view(refused)).toMatchObject({ outcome: 'silent', missing: [unreachable.name] });
+    const outcome = await recover(...confirmed, '--give-up', unreachable.name);
+    expect([0, 3], describeOutcome(outcome)).toContain(outcome.code);
+    const others = world.nodes.filter((node) => node !== unreachable);
+    await world.waitUntilHealthy(120_000, others);
+    await unreachable.startAgent();
+    await world.cluster.must(['recover', '--resume']);
+    await world.waitUntilHealthy(120_000);
+    expect(await world.memberId(unreachable)).not.toBe(previousId);
+  });
 
   /** Asserts that no write acknowledged before the reported time was lost. */
   async function expectLossWithinReport(written: WriteResults, report: RecoverView): Promise<void> {
@@ -195,4 +190,4 @@ describe(`a cluster of ${count} members`, () => {
     expect(lostAt.length, 'writes that were lost').toBeGreaterThan(20);
     for (const at of lostAt) expect(at).toBeGreaterThanOrEqual(Date.parse(before!));
   }
-});
+}

@@ -9,11 +9,11 @@ import { etcdBinaries } from '../support/etcd-binaries.js';
 import { expectExit, type TestCluster, type TestNode, testCluster, waitFor } from '../support/index.js';
 import { freePorts } from '../support/ports.js';
 import { processesUsingDir } from '../support/process-table.js';
-import { rotatingVariant } from '../support/rotation.js';
+import { rotatingVersion } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 
 const isAvailable = needs('etcd 3.6.18');
-const otherVersion = rotatingVariant(['3.3.25', '3.4.23', '3.5.37', '3.7.5'] as const);
+const otherVersion = rotatingVersion(['3.3.25', '3.4.23', '3.5.37', '3.7.5'] as const);
 
 let cluster: TestCluster;
 let node: TestNode;
@@ -82,7 +82,7 @@ describe.runIf(isAvailable)('bootstrap', () => {
     },
   );
 
-  test.each([rotatingVariant(['coordinator', 'agent'])])(
+  test.each(['coordinator', 'agent'])(
     'leaves nothing behind if the %s is killed while settings are tested on a temporary etcd',
     async (victim) => {
       const hanging = join(node.dir, 'hanging-etcd');

@@ -22,14 +22,9 @@ import {
 } from '../support/index.js';
 import { freePorts } from '../support/ports.js';
 import { repoRoot, runProgram, startProgram } from '../support/programs.js';
-import { runsCase } from '../support/rotating-cases.js';
-import { rotatingSample } from '../support/rotation.js';
 import { type S3FaultProxy, startS3FaultProxy } from '../support/s3-fault-proxy.js';
 import { ageBinary, credentialsText, startS3Server } from '../support/s3-server.js';
-import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
-
-const sampledTest = testSampler(4);
 
 let cluster: TestCluster;
 let bucket: Bucket;
@@ -129,18 +124,15 @@ describe.runIf(needs('s3'))('snapshots in a bucket', () => {
     };
   });
 
-  sampledTest(
-    'an uploaded snapshot without its metadata object is skipped by s3:latest, and is refused if selected by name',
-    async () => {
-      const name = await uploadNewer();
-      await bucket.delete(keysOf(name).description);
-      expect(documentOf(await verify('s3:latest'))).toMatchObject({
-        path: `s3:${good}`,
-        ofThisCluster: true,
-      });
-      expectExit(await verify(`s3:${name}`), 1, `snapshot verify s3:${good} --recovery-file`);
-    },
-  );
+  test('an uploaded snapshot without its metadata object is skipped by s3:latest, and is refused if selected by name', async () => {
+    const name = await uploadNewer();
+    await bucket.delete(keysOf(name).description);
+    expect(documentOf(await verify('s3:latest'))).toMatchObject({
+      path: `s3:${good}`,
+      ofThisCluster: true,
+    });
+    expectExit(await verify(`s3:${name}`), 1, `snapshot verify s3:${good} --recovery-file`);
+  });
 
   const damages: Record<string, (keys: ReturnType<typeof keysOf>) => Promise<void>> = {
     'a truncated object': ({ data }) => edit(data, (bytes) => bytes.subarray(0, -100)),
@@ -153,7 +145,7 @@ describe.runIf(needs('s3'))('snapshots in a bucket', () => {
       bucket.put(description, await bucket.get(keysOf(good).description, 1024 ** 2)),
   };
 
-  test.each(rotatingSample(Object.keys(damages), 4))(
+  test.each(Object.keys(damages))(
     'restore s3:latest rejects %s in the newest upload, and the error names the previous snapshot',
     async (damage) => {
       await damages[damage]!(keysOf(await uploadNewer()));
@@ -163,67 +155,56 @@ describe.runIf(needs('s3'))('snapshots in a bucket', () => {
     },
   );
 
-  sampledTest(
-    'a snapshot that another cluster uploaded is refused as s3:latest, but accepted with a warning if selected by name',
-    async () => {
-      const name = await uploadNewer({ incarnationId: 'another' });
-      expectExit(await verify('s3:latest'), 6, `verify s3:${good}`, `verify s3:${name}`);
-      expectExit(await verify(`s3:${name}`), 0, 'warning:');
-    },
-  );
+  test('a snapshot that another cluster uploaded is refused as s3:latest, but accepted with a warning if selected by name', async () => {
+    const name = await uploadNewer({ incarnationId: 'another' });
+    expectExit(await verify('s3:latest'), 6, `verify s3:${good}`, `verify s3:${name}`);
+    expectExit(await verify(`s3:${name}`), 0, 'warning:');
+  });
 
-  sampledTest('a snapshot with a future date does not become s3:latest', async () => {
+  test('a snapshot with a future date does not become s3:latest', async () => {
     await uploadNewer({ takenAt: '2099-01-01T00:00:00.000Z' });
     expectExit(await verify('s3:latest'), 6, `verify s3:${good}`);
   });
 
-  sampledTest(
-    'a missing or wrong decryption key and unsuitable S3 credentials are reported without printing secrets',
-    async () => {
-      const [missing, wrongKey, writeOnly, wrong] = await Promise.all([
-        cluster.coordinator(['snapshot', 'verify', 's3:latest']),
-        verify('s3:latest', '--recovery-file', path('other.txt')),
-        verify('s3:latest', '--credentials-file', path('write-only')),
-        verify('s3:latest', '--credentials-file', path('wrong')),
-      ]);
-      expectExit(missing, 2, '--recovery-file');
-      expectExit(wrongKey, 1, recipient);
-      expectExit(writeOnly, 1, '--credentials-file');
-      expectExit(wrong, 1, '--credentials-file');
-      expect(wrongKey.stderr + wrong.stderr).not.toMatch(/AGE-SECRET-KEY-1\w|mistyped-secret/);
-    },
-  );
+  test('a missing or wrong decryption key and unsuitable S3 credentials are reported without printing secrets', async () => {
+    const [missing, wrongKey, writeOnly, wrong] = await Promise.all([
+      cluster.coordinator(['snapshot', 'verify', 's3:latest']),
+      verify('s3:latest', '--recovery-file', path('other.txt')),
+      verify('s3:latest', '--credentials-file', path('write-only')),
+      verify('s3:latest', '--credentials-file', path('wrong')),
+    ]);
+    expectExit(missing, 2, '--recovery-file');
+    expectExit(wrongKey, 1, recipient);
+    expectExit(writeOnly, 1, '--credentials-file');
+    expectExit(wrong, 1, '--credentials-file');
+    expect(wrongKey.stderr + wrong.stderr).not.toMatch(/AGE-SECRET-KEY-1\w|mistyped-secret/);
+  });
 
-  sampledTest(
-    "if the bucket denies access, snapshot list still shows the agents' snapshots; verifying a missing local one suggests s3:latest",
-    async () => {
-      const outcome = await cluster.coordinator([
-        'snapshot',
-        'list',
-        '--credentials-file',
-        path('wrong'),
-        '-o',
-        'json',
-      ]);
-      expect(documentOf(outcome, 3)).toMatchObject({ nodes: [{ node: 'etcd0' }], s3: { snapshots: null } });
-      expectExit(await verify('latest'), 1, 'snapshot verify s3:latest');
-    },
-  );
+  test("if the bucket denies access, snapshot list still shows the agents' snapshots; verifying a missing local one suggests s3:latest", async () => {
+    const outcome = await cluster.coordinator([
+      'snapshot',
+      'list',
+      '--credentials-file',
+      path('wrong'),
+      '-o',
+      'json',
+    ]);
+    expect(documentOf(outcome, 3)).toMatchObject({ nodes: [{ node: 'etcd0' }], s3: { snapshots: null } });
+    expectExit(await verify('latest'), 1, 'snapshot verify s3:latest');
+  });
 
-  if (runsCase('hungBucket')) {
-    test("if the bucket hangs, snapshot list still shows the agents' snapshots, and snapshot verify times out", async () => {
-      front.fault = 'hang';
-      onTestFinished(() => {
-        front.fault = 'none';
-      });
-      const [list, verified] = await Promise.all([
-        cluster.coordinator(['snapshot', 'list', '-o', 'json']),
-        verify('s3:latest'),
-      ]);
-      expect(documentOf(list, 3)).toMatchObject({ nodes: [{ node: 'etcd0' }], s3: { snapshots: null } });
-      expectExit(verified, 1);
+  test("if the bucket hangs, snapshot list still shows the agents' snapshots, and snapshot verify times out", async () => {
+    front.fault = 'hang';
+    onTestFinished(() => {
+      front.fault = 'none';
     });
-  }
+    const [list, verified] = await Promise.all([
+      cluster.coordinator(['snapshot', 'list', '-o', 'json']),
+      verify('s3:latest'),
+    ]);
+    expect(documentOf(list, 3)).toMatchObject({ nodes: [{ node: 'etcd0' }], s3: { snapshots: null } });
+    expectExit(verified, 1);
+  });
 
   test('a snapshot that exceeds the free space is not downloaded', async () => {
     const keys = keysOf(await uploadNewer());
@@ -247,7 +228,7 @@ describe.runIf(needs('s3'))('snapshots in a bucket', () => {
     expectExit(outcome, 130);
   });
 
-  sampledTest('verify decrypts a local object with an age identity from the environment', async () => {
+  test('verify decrypts a local object with an age identity from the environment', async () => {
     writeFileSync(path('NAME.db.age'), await bucket.get(keysOf(good).data, 1024 ** 2));
     const env = { COORDINATOR_RECOVERY_FILE: path('identity.txt') };
     const outcome = await cluster.coordinator(['snapshot', 'verify', path('NAME.db.age'), '-o', 'json'], {
@@ -280,18 +261,15 @@ describe.runIf(needs('s3'))('snapshots in a bucket', () => {
     await waitFor('the restored key', async () => (await get()).stdout === 'good\n', 60_000);
   });
 
-  sampledTest(
-    'data restore --from s3:latest restores a deleted key from the snapshot in the bucket',
-    async () => {
-      expectExit(await cluster.etcdctl(['del', '/app/key']), 0);
-      const args = ['data', 'restore', '/app/', '--from', 's3:latest', ...withKey(), '--yes', '-o', 'json'];
-      expect(documentOf(await cluster.coordinator(args))).toMatchObject({
-        source: { file: `s3:${good}` },
-        created: 1,
-      });
-      expect(await storedValue()).toBe('good');
-    },
-  );
+  test('data restore --from s3:latest restores a deleted key from the snapshot in the bucket', async () => {
+    expectExit(await cluster.etcdctl(['del', '/app/key']), 0);
+    const args = ['data', 'restore', '/app/', '--from', 's3:latest', ...withKey(), '--yes', '-o', 'json'];
+    expect(documentOf(await cluster.coordinator(args))).toMatchObject({
+      source: { file: `s3:${good}` },
+      created: 1,
+    });
+    expect(await storedValue()).toBe('good');
+  });
 
   test('a killed restore from S3 leaves no decrypted snapshot on disk, and its rerun does not switch to a newer snapshot', async () => {
     expectExit(await cluster.etcdctl(['put', '/app/key', 'overwritten']), 0);
@@ -317,7 +295,7 @@ describe.runIf(needs('s3'))('snapshots in a bucket', () => {
     });
   });
 
-  sampledTest('list prints only the newest snapshots unless --all is given', async () => {
+  test('list prints only the newest snapshots unless --all is given', async () => {
     for (let revision = 0; revision < 30; revision += 1)
       await bucket.put(keysOf(`20240101T000000Z-rev${revision}-etcd0`).data, Buffer.from('x'));
     const rows = async (...more: string[]) =>

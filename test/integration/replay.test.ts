@@ -23,7 +23,6 @@ import {
   type TestCluster,
   waitFor,
 } from '../support/index.js';
-import { rotatingSample } from '../support/rotation.js';
 import {
   archiveSegmentPaths,
   bootstrapWithArchiving,
@@ -174,8 +173,5 @@ test(`etcd ${version}: a replay matches every key, user, role and hash despite e
     new Set([0o600]),
   );
   expect(expected[0]).toMatchObject({ users: [['user0', undefined]] });
-  // The last state may replay from the wiped member's new snapshot. The one before it needs the whole log.
-  const sample = [...rotatingSample(expected.slice(0, -2), 4), ...expected.slice(-2)];
-  for (const state of requestedTargets === undefined ? sample : expected)
-    expect(await replayedState(cluster, state.revision)).toEqual(state);
+  for (const state of expected) expect(await replayedState(cluster, state.revision)).toEqual(state);
 }, 1_800_000);

@@ -3,7 +3,6 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { expectExit } from '../support/expectations.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { clusterForTest } from '../support/test-cluster.js';
 import type { TestNode } from '../support/test-node.js';
 import { waitFor } from '../support/wait.js';
@@ -25,32 +24,35 @@ exec ${join(dirname(node.etcd), name)} "$@"
   return directory;
 }
 
-test('a restore interrupts the test of a scheduled snapshot, which is kept and tested later', async (context) => {
-  const cluster = await clusterForTest(context, { nodes: 1, version: '3.7.5' });
-  const node = cluster.node('etcd0');
-  const file = join(cluster.dir, 'saved.db');
-  const hangFile = join(wrapBinaries(node), rotatingVariant(['etcd.hang', 'etcdutl.hang']));
-  await cluster.prepare();
-  await cluster.must(['bootstrap', '--yes']);
-  await putKey(cluster, '/key', 'saved');
-  await cluster.must(['snapshot', 'save', file]);
-  await putKey(cluster, '/key', 'later');
+test.for(['etcd', 'etcdutl'])(
+  'a restore interrupts %s in the test of a scheduled snapshot, which is kept and tested later',
+  async (binary, context) => {
+    const cluster = await clusterForTest(context, { nodes: 1, version: '3.7.5' });
+    const node = cluster.node('etcd0');
+    const file = join(cluster.dir, 'saved.db');
+    const hangFile = join(wrapBinaries(node), `${binary}.hang`);
+    await cluster.prepare();
+    await cluster.must(['bootstrap', '--yes']);
+    await putKey(cluster, '/key', 'saved');
+    await cluster.must(['snapshot', 'save', file]);
+    await putKey(cluster, '/key', 'later');
 
-  writeFileSync(hangFile, '');
-  cluster.writeTopology(`${cluster.topologyText()}snapshots: { every: 6h, minFreeBytes: 0 }\n`);
-  await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
-  await waitFor('a test restore', () => !existsSync(hangFile), waitMs);
-  expectExit(await cluster.coordinator(['recover', '--dry-run']), 6, 'still has a quorum');
-  const events = () => eventLines(node).join('\n');
-  expect(events()).not.toContain('postponed');
+    writeFileSync(hangFile, '');
+    cluster.writeTopology(`${cluster.topologyText()}snapshots: { every: 6h, minFreeBytes: 0 }\n`);
+    await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+    await waitFor('a test restore', () => !existsSync(hangFile), waitMs);
+    expectExit(await cluster.coordinator(['recover', '--dry-run']), 6, 'still has a quorum');
+    const events = () => eventLines(node).join('\n');
+    expect(events()).not.toContain('postponed');
 
-  // After two minutes, the agent would end the hung test by itself.
-  await cluster.must(['restore', file, '--yes', '--confirm', 'test'], { timeoutMs: 100_000 });
-  expect(await valuesWithPrefix(cluster, '/key')).toEqual(['saved']);
-  expect(events()).toContain('postponed');
-  const name = /the test of (\S+) is postponed/.exec(events())?.[1];
-  await waitFor('a snapshot of the restored data', () => events().includes('a test restore took'), waitMs);
-  const { nodes } = JSON.parse((await cluster.must(['snapshot', 'list', '-o', 'json'])).stdout);
-  expect(nodes[0].snapshots).toContainEqual(expect.objectContaining({ name, verified: expect.anything() }));
-  expect(events()).not.toContain('snapshot failed');
-});
+    // After two minutes, the agent would end the hung test by itself.
+    await cluster.must(['restore', file, '--yes', '--confirm', 'test'], { timeoutMs: 100_000 });
+    expect(await valuesWithPrefix(cluster, '/key')).toEqual(['saved']);
+    expect(events()).toContain('postponed');
+    const name = /the test of (\S+) is postponed/.exec(events())?.[1];
+    await waitFor('a snapshot of the restored data', () => events().includes('a test restore took'), waitMs);
+    const { nodes } = JSON.parse((await cluster.must(['snapshot', 'list', '-o', 'json'])).stdout);
+    expect(nodes[0].snapshots).toContainEqual(expect.objectContaining({ name, verified: expect.anything() }));
+    expect(events()).not.toContain('snapshot failed');
+  },
+);

@@ -14,8 +14,6 @@ import { expectExit } from '../support/expectations.js';
 import { interruptAt } from '../support/interruption.js';
 import { mockSsh } from '../support/mock-ssh.js';
 import { killProcessesUsingDir } from '../support/process-table.js';
-import { runsCase } from '../support/rotating-cases.js';
-import { rotatingSample } from '../support/rotation.js';
 import type { TestCluster } from '../support/test-cluster.js';
 import { clusterForTest } from '../support/test-cluster.js';
 import { waitFor } from '../support/wait.js';
@@ -106,6 +104,7 @@ interface Route {
   check?(stderr: string): Promise<void> | void;
 }
 
+/** An undo needs the restore before it. */
 const routes: Route[] = [
   {
     name: 'restore --until',
@@ -189,13 +188,8 @@ const routes: Route[] = [
   },
 ];
 
-/** The routes share the review, so each rotation runs one pair. An undo needs the restore before it. */
-const pairs = [
-  ['restore FILE', 'rebuild'],
-  ['restore latest', 'restore undo'],
-  ['restore --until', 'recover'],
-];
-const selected = routes.filter(({ name }) => rotatingSample(pairs, 3).flat().includes(name));
+/** The routes share the review, so the gate runs only two. */
+const gateRoutes = ['restore FILE', 'recover'];
 
 /** `plan` is the output before the first change. */
 const protections: Record<string, (output: { plan: string; all: string }) => Promise<void> | void> = {
@@ -221,28 +215,33 @@ describe.runIf(needs('s3'))('the routes that replace the data', () => {
     return () => Promise.all([link.close(), world.close()]);
   });
 
-  test.each(selected)('$name protects the applications, and keeps the data on the hosts', async (route) => {
-    const sizes = (await etcdctl(cluster, 'endpoint', 'status')).map(
-      ({ Status }: { Status: { dbSize: number } }) => Status.dbSize,
-    );
-    const args = await route.arrange(await writeApplicationKeys('pg1'));
-    const exact = await run([...args, '--exact', '--dry-run']);
-    expect(exact.stdout).toMatch(/its keys are restored exactly|restore Patroni's keys unchanged/);
-    expect(exact.stderr).not.toContain("Edit Patroni's keys");
+  for (const route of routes)
+    test(`${route.name} protects the applications, and keeps the data on the hosts`, {
+      tags: gateRoutes.includes(route.name) ? [] : 'extended',
+    }, async () => {
+      const sizes = (await etcdctl(cluster, 'endpoint', 'status')).map(
+        ({ Status }: { Status: { dbSize: number } }) => Status.dbSize,
+      );
+      const args = await route.arrange(await writeApplicationKeys('pg1'));
+      const exact = await run([...args, '--exact', '--dry-run']);
+      expect(exact.stdout).toMatch(/its keys are restored exactly|restore Patroni's keys unchanged/);
+      expect(exact.stderr).not.toContain("Edit Patroni's keys");
 
-    const { stderr, linkBytes } = await run([...args, ...confirmed]);
-    const output = { plan: stderr.slice(0, stderr.indexOf('Pause the agents')), all: stderr };
-    for (const check of Object.values(protections)) await check(output);
-    expect(await get('/lock')).toBe(route.name === 'restore undo' ? 'pg2' : 'pg1');
-    expect(linkBytes).toBeGreaterThan(route.copies * ballastBytes);
-    expect(linkBytes).toBeLessThan(route.copies * Math.max(...sizes) + controlBytesMax);
-    await route.check?.(stderr);
-  });
-
-  for (const route of selected.filter(({ name }) => name === 'rebuild' && runsCase('losslessRoutes')))
-    test('an interrupted rebuild says that the cluster is down, and its advice finishes it', async () => {
-      await route.check?.(await interruptAndResume(await route.arrange(0), 'a rebuild', env));
+      const { stderr, linkBytes } = await run([...args, ...confirmed]);
+      const output = { plan: stderr.slice(0, stderr.indexOf('Pause the agents')), all: stderr };
+      for (const check of Object.values(protections)) await check(output);
+      expect(await get('/lock')).toBe(route.name === 'restore undo' ? 'pg2' : 'pg1');
+      expect(linkBytes).toBeGreaterThan(route.copies * ballastBytes);
+      expect(linkBytes).toBeLessThan(route.copies * Math.max(...sizes) + controlBytesMax);
+      await route.check?.(stderr);
     });
+
+  test('an interrupted rebuild says that the cluster is down, and its advice finishes it', {
+    tags: 'extended',
+  }, async () => {
+    const route = routes.find(({ name }) => name === 'rebuild')!;
+    await route.check?.(await interruptAndResume(await route.arrange(0), 'a rebuild', env));
+  });
 
   const losslessRoutes: Record<string, (context: TestContext) => Promise<void>> = {
     async migrate(context) {
@@ -264,14 +263,13 @@ describe.runIf(needs('s3'))('the routes that replace the data', () => {
     },
   };
 
-  if (runsCase('losslessRoutes')) {
-    test.for(Object.entries(losslessRoutes))(
-      "%s loses no write, and leaves Patroni's keys unchanged",
-      async ([, act], context) => {
-        await act(context);
-        expect(await get('/service/db/leader')).toBe('pg1');
-        expect(await get('/service/db/config')).toBe('{"ttl":30}');
-      },
-    );
-  }
+  test.for(Object.entries(losslessRoutes))(
+    "%s loses no write, and leaves Patroni's keys unchanged",
+    { tags: 'extended' },
+    async ([, act], context) => {
+      await act(context);
+      expect(await get('/service/db/leader')).toBe('pg1');
+      expect(await get('/service/db/config')).toBe('{"ttl":30}');
+    },
+  );
 });

@@ -11,16 +11,12 @@ import { expectExit } from '../support/expectations.js';
 import type { TlsIdentity } from '../support/impostor.js';
 import { agentTlsIdentity, coordinatorTlsIdentity, dialRaw } from '../support/impostor.js';
 import type { ProgramOutcome, RunningProgram } from '../support/programs.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { mountSmallDisk } from '../support/small-disk.js';
 import type { TestCluster } from '../support/test-cluster.js';
 import { testCluster } from '../support/test-cluster.js';
 import type { TestNode } from '../support/test-node.js';
 import { needs } from '../tools/needs.js';
 import { putKey, valuesWithPrefix, writeBallast } from '../worlds/history/archived-cluster.js';
-
-/** Each rotation runs at most one group of the tests that prove no required claim. */
-const group = rotatingVariant(['none', 'unreachable source', 'lost link'] as const);
 
 const confirmed = ['--yes', '--confirm', 'test'];
 const ballastBytes = 5_000_000;
@@ -128,38 +124,38 @@ test.runIf(needs('root'))('a full disk is reported before any member stops', asy
   expectExit(await restore(...confirmed).ended, 1, 'etcd2', 'free up disk space', 'nothing was changed');
 });
 
-if (group === 'unreachable source') {
-  test('a source that dies is named, and nothing is changed', async () => {
-    const toSource = await CoordinatorLink.start({ dir: source.dir, nodes: [source] });
-    const running = cluster.startCoordinator(['restore', `etcd0:${name}`, ...confirmed], {
-      env: toSource.env,
-    });
-    const outcome = await atPhase(running, 'Send the snapshot', () => {
-      void source.terminateAgent();
-      toSource.close();
-    });
-    await source.startAgent();
-    expectExit(outcome, 5, 'connection to etcd0', 'nothing was changed');
-    expect(outcome.stderr).not.toContain('different snapshot');
-    expect(await value()).toBe('later');
+test('a source that dies is named, and nothing is changed', { tags: 'extended' }, async () => {
+  const toSource = await CoordinatorLink.start({ dir: source.dir, nodes: [source] });
+  const running = cluster.startCoordinator(['restore', `etcd0:${name}`, ...confirmed], {
+    env: toSource.env,
   });
+  const outcome = await atPhase(running, 'Send the snapshot', () => {
+    void source.terminateAgent();
+    toSource.close();
+  });
+  await source.startAgent();
+  expectExit(outcome, 5, 'connection to etcd0', 'nothing was changed');
+  expect(outcome.stderr).not.toContain('different snapshot');
+  expect(await value()).toBe('later');
+});
 
-  test('a host that cannot reach the source gets the snapshot through the coordinator', async () => {
-    const firewall = await CoordinatorLink.start(
-      { dir: target.dir, nodes: [] },
-      { otherPorts: [source.ports.agent] },
-    );
-    firewall.close();
-    await target.terminateAgent();
-    await target.startAgent(firewall.env);
-    const before = link.bytes;
-    expectExit(await restore('--dry-run').ended, 0, 'etcd2 cannot copy from etcd0');
-    expect(link.bytes - before).toBeGreaterThan(2 * ballastBytes);
-    expectCopied();
-    await target.terminateAgent();
-    await target.startAgent();
-  });
-}
+test('a host that cannot reach the source gets the snapshot through the coordinator', {
+  tags: 'extended',
+}, async () => {
+  const firewall = await CoordinatorLink.start(
+    { dir: target.dir, nodes: [] },
+    { otherPorts: [source.ports.agent] },
+  );
+  firewall.close();
+  await target.terminateAgent();
+  await target.startAgent(firewall.env);
+  const before = link.bytes;
+  expectExit(await restore('--dry-run').ended, 0, 'etcd2 cannot copy from etcd0');
+  expect(link.bytes - before).toBeGreaterThan(2 * ballastBytes);
+  expectCopied();
+  await target.terminateAgent();
+  await target.startAgent();
+});
 
 test('a copy that is damaged after the confirmation stops the restore while etcd still serves', async () => {
   const outcome = await atPhase(restore(...confirmed), 'Pause the agents', () =>
@@ -170,32 +166,33 @@ test('a copy that is damaged after the confirmation stops the restore while etcd
   expect(await value()).toBe('later');
 });
 
-if (group === 'lost link') {
-  test('if the link stays down after etcd has stopped, the first line says so, and the restore can be resumed', async () => {
-    const outcome = await atPhase(start('--resume'), 'Restore the snapshot on', () => link.close());
-    link = await CoordinatorLink.start(cluster);
-    expectExit(
-      outcome,
-      5,
-      'Resend the missing snapshot to etcd2',
-      /^error: the cluster is down/m,
-      'restore undo',
-    );
-    expectExit(await start('--resume').ended, 0);
-    expect(await value()).toBe('saved');
-  });
-
-  test.runIf(needs('root'))(
-    'an undo moves the previous data back if no host has disk space for a snapshot',
-    async ({ skip }) => {
-      for (const node of cluster.nodes) onTestFinished(mountSmallDisk(inStore(node), '4m', skip).unmount);
-      expectExit(
-        await start('undo', ...confirmed).ended,
-        0,
-        'Put the previous data back',
-        'the revision may have moved backward',
-      );
-      expect(await value()).toBe('later');
-    },
+test('if the link stays down after etcd has stopped, the first line says so, and the restore can be resumed', {
+  tags: 'extended',
+}, async () => {
+  const outcome = await atPhase(start('--resume'), 'Restore the snapshot on', () => link.close());
+  link = await CoordinatorLink.start(cluster);
+  expectExit(
+    outcome,
+    5,
+    'Resend the missing snapshot to etcd2',
+    /^error: the cluster is down/m,
+    'restore undo',
   );
-}
+  expectExit(await start('--resume').ended, 0);
+  expect(await value()).toBe('saved');
+});
+
+test.runIf(needs('root'))(
+  'an undo moves the previous data back if no host has disk space for a snapshot',
+  { tags: 'extended' },
+  async ({ skip }) => {
+    for (const node of cluster.nodes) onTestFinished(mountSmallDisk(inStore(node), '4m', skip).unmount);
+    expectExit(
+      await start('undo', ...confirmed).ended,
+      0,
+      'Put the previous data back',
+      'the revision may have moved backward',
+    );
+    expect(await value()).toBe('later');
+  },
+);

@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { describeOutcome, expectExit, foreignSnapshot } from '../support/index.js';
-import { rotatingSample, rotatingVariant } from '../support/rotation.js';
+import { rotatingSample } from '../support/rotation.js';
 import {
   injectFaultAtEachPhase,
   latestKeys,
@@ -81,29 +81,27 @@ test('restore undo brings back the previous cluster, including writes made after
   expect(await world.keys()).toBe(latestKeys);
 });
 
-if (rotatingVariant([false, false, true])) {
-  test('a killed restore blocks other changes, and --resume completes it', async () => {
-    await injectFaultAtEachPhase(
-      world,
-      ['restore', world.file, '--yes', '--confirm', 'test'],
-      sampleOf(restorePhases),
-      (running) => running.kill('SIGKILL'),
-    );
-    await world.settled();
-    expect(await world.keys()).toBe(snapshotKeys);
-  });
+test('a killed restore blocks other changes, and --resume completes it', { tags: 'extended' }, async () => {
+  await injectFaultAtEachPhase(
+    world,
+    ['restore', world.file, '--yes', '--confirm', 'test'],
+    sampleOf(restorePhases),
+    (running) => running.kill('SIGKILL'),
+  );
+  await world.settled();
+  expect(await world.keys()).toBe(snapshotKeys);
+});
 
-  test('a killed undo is completed by --resume', async () => {
-    await injectFaultAtEachPhase(
-      world,
-      ['restore', 'undo', '--yes', '--confirm', 'test'],
-      sampleOf(undoPhases),
-      (running) => running.kill('SIGKILL'),
-    );
-    await world.settled();
-    expect(await world.keys()).toBe(latestKeys);
-  });
-}
+test('a killed undo is completed by --resume', { tags: 'extended' }, async () => {
+  await injectFaultAtEachPhase(
+    world,
+    ['restore', 'undo', '--yes', '--confirm', 'test'],
+    sampleOf(undoPhases),
+    (running) => running.kill('SIGKILL'),
+  );
+  await world.settled();
+  expect(await world.keys()).toBe(latestKeys);
+});
 
 /** Always includes the phase in which `injectFaultAtEachPhase` checks that other changes are blocked. */
 function sampleOf(phases: readonly string[]): string[] {

@@ -10,9 +10,6 @@ import {
   killAndWait,
   waitFor,
 } from '../support/index.js';
-import { testSampler } from '../support/test-sampler.js';
-
-const sampledTest = testSampler(4);
 
 test('a coordinator killed at the start and end of every phase resumes under the same bootstrap ID', async (context) => {
   const cluster = await clusterForTest(context);
@@ -80,63 +77,54 @@ test('killing an agent in each phase gives an error that names it, and a rerun c
   expect([...ids]).toEqual([record.bootstrapId]);
 });
 
-sampledTest(
-  'after all three agents are killed while etcd starts, a rerun completes the same bootstrap',
-  async (context) => {
-    const cluster = await clusterForTest(context);
-    await cluster.prepare();
-    const { injected, outcome } = await injectFaultAt(cluster, 'Start etcd on ', 'begin', async () => {
-      await Promise.all(cluster.nodes.map((node) => node.terminateAgent()));
-    });
-    expect(injected, describeOutcome(outcome)).toBe(true);
-    expect(outcome.code, describeOutcome(outcome)).not.toBe(0);
-    const { bootstrapId } = cluster.record()!;
-    await cluster.startAgents();
-    expect((await expectBootstrapped(cluster, await cluster.bootstrap())).bootstrapId).toBe(bootstrapId);
-  },
-);
+test('after all three agents are killed while etcd starts, a rerun completes the same bootstrap', async (context) => {
+  const cluster = await clusterForTest(context);
+  await cluster.prepare();
+  const { injected, outcome } = await injectFaultAt(cluster, 'Start etcd on ', 'begin', async () => {
+    await Promise.all(cluster.nodes.map((node) => node.terminateAgent()));
+  });
+  expect(injected, describeOutcome(outcome)).toBe(true);
+  expect(outcome.code, describeOutcome(outcome)).not.toBe(0);
+  const { bootstrapId } = cluster.record()!;
+  await cluster.startAgents();
+  expect((await expectBootstrapped(cluster, await cluster.bootstrap())).bootstrapId).toBe(bootstrapId);
+});
 
-sampledTest(
-  'an etcd killed right after its first start is restarted, and the bootstrap succeeds',
-  async (context) => {
-    const cluster = await clusterForTest(context);
-    await cluster.prepare();
-    const victim = cluster.nodes[1]!;
-    let first: number | undefined;
-    const { outcome } = await injectFaultAt(cluster, 'Wait until all members', 'begin', async () => {
-      first = victim.etcdPid();
-      await victim.killEtcd();
-    });
-    await expectBootstrapped(cluster, outcome);
-    expect(victim.etcdPid()).not.toBe(first);
-    expect(victim.agentLog()).toContain('etcd exited; restarting');
-  },
-);
+test('an etcd killed right after its first start is restarted, and the bootstrap succeeds', async (context) => {
+  const cluster = await clusterForTest(context);
+  await cluster.prepare();
+  const victim = cluster.nodes[1]!;
+  let first: number | undefined;
+  const { outcome } = await injectFaultAt(cluster, 'Wait until all members', 'begin', async () => {
+    first = victim.etcdPid();
+    await victim.killEtcd();
+  });
+  await expectBootstrapped(cluster, outcome);
+  expect(victim.etcdPid()).not.toBe(first);
+  expect(victim.agentLog()).toContain('etcd exited; restarting');
+});
 
 for (const phase of ['Configure ', 'Check ']) {
-  sampledTest(
-    `an agent that hangs in the phase "${phase}" is named, and a rerun succeeds after it resumes`,
-    async (context) => {
-      const cluster = await clusterForTest(context, { nodes: 2 });
-      await cluster.prepare();
-      const { injected, outcome } = await injectFaultAt(cluster, phase, 'begin', () =>
-        cluster.nodes[1]!.pauseAgent(),
-      );
-      expect(injected, describeOutcome(outcome)).toBe(true);
-      expect(outcome.code, describeOutcome(outcome)).not.toBe(0);
-      expectExit(outcome, outcome.code ?? 0, 'etcd1', 'next:');
-      // Either the request times out, or missed pings close the link first. A repeatable request then reconnects.
-      expect(outcome.stderr).toMatch(
-        /(\w+\.\w+|cannot reconnect: the handshake) timed out after \d+ ms|the connection was closed \(code/,
-      );
-      expect(outcome.signal).toBeNull();
-      const node = cluster.nodes[1]!;
-      node.resumeAgent();
-      const resumed = await cluster.bootstrap();
-      expect(node.agentIsRunning, node.agentLog()).toBe(true);
-      await expectBootstrapped(cluster, resumed);
-    },
-  );
+  test(`an agent that hangs in the phase "${phase}" is named, and a rerun succeeds after it resumes`, async (context) => {
+    const cluster = await clusterForTest(context, { nodes: 2 });
+    await cluster.prepare();
+    const { injected, outcome } = await injectFaultAt(cluster, phase, 'begin', () =>
+      cluster.nodes[1]!.pauseAgent(),
+    );
+    expect(injected, describeOutcome(outcome)).toBe(true);
+    expect(outcome.code, describeOutcome(outcome)).not.toBe(0);
+    expectExit(outcome, outcome.code ?? 0, 'etcd1', 'next:');
+    // Either the request times out, or missed pings close the link first. A repeatable request then reconnects.
+    expect(outcome.stderr).toMatch(
+      /(\w+\.\w+|cannot reconnect: the handshake) timed out after \d+ ms|the connection was closed \(code/,
+    );
+    expect(outcome.signal).toBeNull();
+    const node = cluster.nodes[1]!;
+    node.resumeAgent();
+    const resumed = await cluster.bootstrap();
+    expect(node.agentIsRunning, node.agentLog()).toBe(true);
+    await expectBootstrapped(cluster, resumed);
+  });
 }
 
 test('etcd outlives its agent, and the restarted agent adopts the running process', async (context) => {

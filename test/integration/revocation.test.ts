@@ -14,7 +14,6 @@ import {
   testCluster,
 } from '../support/index.js';
 import { releasedPrograms } from '../support/releases.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { acceptsTls } from '../worlds/loopback/client-access.js';
 import { powerOff } from '../worlds/loopback/faults.js';
@@ -166,38 +165,36 @@ test("certs revoke --operator replaces the operator's key, even if run from a co
   }
 });
 
-if (rotatingVariant([false, false, false, false, true, false]))
-  test.runIf(needs('release 9bfa68d'))(
-    'with agents of the previous release, importing an outdated state export does not undo a certificate revocation',
-    async (context) => {
-      await cluster.close();
-      const older = await clusterForTest(context, options);
-      const passphrase = join(older.dir, 'passphrase');
-      writeFileSync(passphrase, 'correct horse battery staple\n');
-      const exported = [join(older.dir, 'export'), '--passphrase-file', passphrase];
-      const { agent } = await releasedPrograms('9bfa68d');
-      for (const node of older.nodes) node.agentProgram = agent;
-      await older.prepare();
-      expectExit(await older.bootstrap(), 0);
-      const app = await application(older, 'app');
-      await older.must(['state', 'export', ...exported]);
-      await older.must(['certs', 'revoke', 'app', '--yes']);
-      const imported = { stateDir: join(older.dir, 'imported') };
-      await older.must(['state', 'import', ...exported], imported);
-      await older.must(['restart', 'etcd0', '--yes'], imported);
-      expectExit(
-        await older.coordinator(['certs', 'revoke', '--operator', '--yes'], imported),
-        6,
-        'newer etcd-agent',
-      );
-      expect(await accepting([app], older)).toEqual([0]);
+test.runIf(needs('release 9bfa68d'))(
+  'with agents of the previous release, importing an outdated state export does not undo a certificate revocation',
+  { tags: 'extended' },
+  async (context) => {
+    await cluster.close();
+    const older = await clusterForTest(context, options);
+    const passphrase = join(older.dir, 'passphrase');
+    writeFileSync(passphrase, 'correct horse battery staple\n');
+    const exported = [join(older.dir, 'export'), '--passphrase-file', passphrase];
+    const { agent } = await releasedPrograms('9bfa68d');
+    for (const node of older.nodes) node.agentProgram = agent;
+    await older.prepare();
+    expectExit(await older.bootstrap(), 0);
+    const app = await application(older, 'app');
+    await older.must(['state', 'export', ...exported]);
+    await older.must(['certs', 'revoke', 'app', '--yes']);
+    const imported = { stateDir: join(older.dir, 'imported') };
+    await older.must(['state', 'import', ...exported], imported);
+    await older.must(['restart', 'etcd0', '--yes'], imported);
+    expectExit(
+      await older.coordinator(['certs', 'revoke', '--operator', '--yes'], imported),
+      6,
+      'newer etcd-agent',
+    );
+    expect(await accepting([app], older)).toEqual([0]);
 
-      // Such an agent does not report its own client certificate.
-      rmSync(join(older.stateDir, 'ca', 'ledger.json'));
-      const node = older.node('etcd2');
-      expectExit(await older.coordinator([...removal(older, node), '--yes']), 0, 'keeps access to etcd');
-      expect(await accepting([app, ...ofNode(node)], { nodes: older.nodes.slice(0, 2) })).toEqual([
-        0, 0, 0, 2,
-      ]);
-    },
-  );
+    // Such an agent does not report its own client certificate.
+    rmSync(join(older.stateDir, 'ca', 'ledger.json'));
+    const node = older.node('etcd2');
+    expectExit(await older.coordinator([...removal(older, node), '--yes']), 0, 'keeps access to etcd');
+    expect(await accepting([app, ...ofNode(node)], { nodes: older.nodes.slice(0, 2) })).toEqual([0, 0, 0, 2]);
+  },
+);

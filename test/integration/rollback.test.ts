@@ -5,21 +5,10 @@ import { dirname, join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { freePorts } from '../support/ports.js';
 import { describeOutcome } from '../support/programs.js';
-import { rotatingVariant } from '../support/rotation.js';
 import type { TestNode } from '../support/test-node.js';
 import { waitFor } from '../support/wait.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
-
-/** Every run checks the first three tests, and one of these groups. */
-const group = rotatingVariant([
-  'soak',
-  'staged settings',
-  'staged restore',
-  'alarms',
-  'one member',
-  'five members',
-]);
 
 let world: HealingWorld;
 let original: string;
@@ -130,144 +119,145 @@ describe('three members', () => {
     expect(configured('ETCD_SNAPSHOT_COUNT')).toEqual([undefined, undefined, undefined]);
   });
 
-  if (group === 'staged settings') {
-    test('members that restart into a bad setting staged with --no-restart revert to their previous settings, even without quorum', async () => {
-      sabotage('SNAPSHOT_COUNT=7777');
-      await apply(0, withSettings('snapshotCount: 7777'), '--no-restart');
-      await world.round(async () => {
-        for (const node of world.nodes.slice(0, 2)) await node.killEtcd();
-      });
-      expect(configured('ETCD_SNAPSHOT_COUNT')).toEqual([undefined, undefined, '7777']);
-      await apply(0, original);
+  test('members that restart into a bad setting staged with --no-restart revert to their previous settings, even without quorum', {
+    tags: 'extended',
+  }, async () => {
+    sabotage('SNAPSHOT_COUNT=7777');
+    await apply(0, withSettings('snapshotCount: 7777'), '--no-restart');
+    await world.round(async () => {
+      for (const node of world.nodes.slice(0, 2)) await node.killEtcd();
     });
-  }
+    expect(configured('ETCD_SNAPSHOT_COUNT')).toEqual([undefined, undefined, '7777']);
+    await apply(0, original);
+  });
 
-  if (group === 'staged restore') {
-    test('a snapshot restore succeeds while a bad setting is rolled back on one member and awaits a restart on the others', async () => {
-      const { cluster } = world;
-      sabotage('SNAPSHOT_COUNT=7777');
-      await apply(0, withSettings('snapshotCount: 7777'), '--no-restart');
-      expect((await cluster.coordinator(['restart', '--pending', '--yes'])).code).toBe(3);
-      const snapshot = join(cluster.dir, 'snapshot.db');
-      await cluster.must(['snapshot', 'save', snapshot]);
-      await cluster.must(['restore', snapshot, '--yes', '--confirm', cluster.name]);
-      await apply(0, original);
-    });
-  }
+  test('a snapshot restore succeeds while a bad setting is rolled back on one member and awaits a restart on the others', {
+    tags: 'extended',
+  }, async () => {
+    const { cluster } = world;
+    sabotage('SNAPSHOT_COUNT=7777');
+    await apply(0, withSettings('snapshotCount: 7777'), '--no-restart');
+    expect((await cluster.coordinator(['restart', '--pending', '--yes'])).code).toBe(3);
+    const snapshot = join(cluster.dir, 'snapshot.db');
+    await cluster.must(['snapshot', 'save', snapshot]);
+    await cluster.must(['restore', snapshot, '--yes', '--confirm', cluster.name]);
+    await apply(0, original);
+  });
 
-  if (group === 'alarms') {
-    test('a quota that raises NOSPACE on the first member is rolled back, and its alarm is disarmed', async () => {
-      sabotage('QUOTA_BACKEND_BYTES=1073741824', 'ETCD_QUOTA_BACKEND_BYTES=1000');
-      const { stderr } = await apply(3, withSettings('quotaBackendBytes: 1073741824'));
-      expect(stderr).toContain('NOSPACE');
-      expect(configured('ETCD_QUOTA_BACKEND_BYTES')).toEqual([undefined, undefined, undefined]);
-      await etcdctl(world.cluster, world.nodes[0]!, ['put', 'after', 'rollback']);
-    });
+  test('a quota that raises NOSPACE on the first member is rolled back, and its alarm is disarmed', {
+    tags: 'extended',
+  }, async () => {
+    sabotage('QUOTA_BACKEND_BYTES=1073741824', 'ETCD_QUOTA_BACKEND_BYTES=1000');
+    const { stderr } = await apply(3, withSettings('quotaBackendBytes: 1073741824'));
+    expect(stderr).toContain('NOSPACE');
+    expect(configured('ETCD_QUOTA_BACKEND_BYTES')).toEqual([undefined, undefined, undefined]);
+    await etcdctl(world.cluster, world.nodes[0]!, ['put', 'after', 'rollback']);
+  });
 
-    test('a new alarm stops a rollout before the next member', async () => {
-      const { cluster, nodes } = world;
-      const [first, ...others] = nodes as [TestNode, ...TestNode[]];
-      const pids = others.map((node) => node.etcdPid());
-      const tls = '--cacert $ETCD_TRUSTED_CA_FILE --cert $ETCD_CERT_FILE --key $ETCD_KEY_FILE';
-      const alarm = '{"action":"ACTIVATE","alarm":"NOSPACE","memberID":1}';
-      writeFileSync(
-        join(cluster.dir, 'sabotage'),
-        `curl -s ${tls} -d '${alarm}' ${others[0]!.clientURL}/v3/maintenance/alarm\n`,
-      );
-      const { code, stderr } = await cluster.coordinator(['restart', '--yes', '--canary', first.name]);
-      writeFileSync(join(cluster.dir, 'sabotage'), '');
-      expect(stderr).toContain('raised the NOSPACE alarm');
-      expect(code).toBe(3);
-      expect(others.map((node) => node.etcdPid())).toEqual(pids);
-      await etcdctl(cluster, first, ['alarm', 'disarm']);
-    });
-  }
+  test('a new alarm stops a rollout before the next member', { tags: 'extended' }, async () => {
+    const { cluster, nodes } = world;
+    const [first, ...others] = nodes as [TestNode, ...TestNode[]];
+    const pids = others.map((node) => node.etcdPid());
+    const tls = '--cacert $ETCD_TRUSTED_CA_FILE --cert $ETCD_CERT_FILE --key $ETCD_KEY_FILE';
+    const alarm = '{"action":"ACTIVATE","alarm":"NOSPACE","memberID":1}';
+    writeFileSync(
+      join(cluster.dir, 'sabotage'),
+      `curl -s ${tls} -d '${alarm}' ${others[0]!.clientURL}/v3/maintenance/alarm\n`,
+    );
+    const { code, stderr } = await cluster.coordinator(['restart', '--yes', '--canary', first.name]);
+    writeFileSync(join(cluster.dir, 'sabotage'), '');
+    expect(stderr).toContain('raised the NOSPACE alarm');
+    expect(code).toBe(3);
+    expect(others.map((node) => node.etcdPid())).toEqual(pids);
+    await etcdctl(cluster, first, ['alarm', 'disarm']);
+  });
 
-  if (group === 'soak') {
-    test('a rolling restart stops if the canary member crashes during the --soak period', async () => {
-      const running = world.cluster.startCoordinator([
-        'restart',
-        '--yes',
-        '--canary',
-        'etcd0',
-        '--soak',
-        '60s',
-      ]);
-      await waitFor('the soak', () => running.stderr().includes('Watch the cluster'), 60_000);
-      await world.round(async () => void (await world.nodes[0]!.killEtcd()));
-      expect(await running.ended).toMatchObject({
-        code: 3,
-        stderr: expect.stringContaining('etcd0: etcd has exited'),
-      });
-    });
-  }
-
-  if (group === 'one member') {
-    test('apply --remove removes no member if another option or setting is invalid, and otherwise shrinks three members to one', async () => {
-      const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
-      const remove = ['--remove', second.name, '--remove', third.name];
-      await apply(2, without(original, second, third), ...remove, '--canary', 'etdc0');
-      const { stderr } = await apply(
-        6,
-        without(withSettings('options: { ETCD_MAX_WALS: many }'), second, third),
-        ...remove,
-      );
-      expect(stderr).toContain('nothing was changed');
-      expect(await world.list()).toHaveLength(3);
-      await world.makeLeader(third);
-      await world.round(async () => void (await apply(0, without(original, second, third), ...remove)), {
-        of: [first],
-      });
-      original = without(original, second, third);
-      await world.cluster.must(['status']);
-    });
-
-    test('a new setting is rolled back on a one-member cluster if etcd starts with it but cannot serve writes', async () => {
-      sabotage('SNAPSHOT_COUNT=8888', 'ETCD_MAX_REQUEST_BYTES=32');
-      const { stderr } = await apply(3, withSettings('snapshotCount: 8888'));
-      expect(stderr).toContain('has not served a write');
-      await etcdctl(world.cluster, world.nodes[0]!, ['put', 'after', 'rollback']);
-    });
-  }
-});
-
-if (group === 'five members')
-  describe('five members', () => {
-    useCluster(5);
-
-    test('two members that are down after losing their addresses move to new ones in one apply and keep their member IDs', async () => {
-      const lost = world.nodes.slice(3);
-      const ids = async () => (await world.list())!.map(({ id }) => id).sort();
-      const before = await ids();
-      sabotage(lost.map(({ peerURL }) => `LISTEN_PEER_URLS=${peerURL}`).join('|'));
-      await world.round(async () => {
-        for (const [at, node] of lost.entries()) {
-          await node.killEtcd();
-          node.address = `127.0.0.${21 + at}`;
-          original = relocated(original, node, node.address);
-        }
-        await apply(0, original);
-      });
-      expect(await ids()).toEqual(before);
-    });
-
-    test('a dead host that is rebuilt with the same name and a new address joins', async () => {
-      const { cluster } = world;
-      const node = world.nodes[2]!;
-      await world.round(async () => {
-        await node.terminateAgent();
-        await node.killEtcd();
-        for (const path of [node.stateDir, node.runDir, node.dataDir, node.confDir])
-          rmSync(path, { recursive: true });
-        node.address = '127.0.0.23';
-        node.configure({});
-        await node.startAgent();
-        const { stderr } = await apply(0, relocated(original, node, node.address));
-        expect(stderr).toContain(`token ${node.name} --replace`);
-        const { stdout } = await cluster.must(['token', node.name, '--replace']);
-        await node.agentCommand(['enrol', '--token-file', '-'], { stdin: stdout });
-        await cluster.must(['bootstrap', '--yes'], { timeoutMs: 150_000 });
-      });
-      await cluster.must(['status']);
+  test('a rolling restart stops if the canary member crashes during the --soak period', {
+    tags: 'extended',
+  }, async () => {
+    const running = world.cluster.startCoordinator([
+      'restart',
+      '--yes',
+      '--canary',
+      'etcd0',
+      '--soak',
+      '60s',
+    ]);
+    await waitFor('the soak', () => running.stderr().includes('Watch the cluster'), 60_000);
+    await world.round(async () => void (await world.nodes[0]!.killEtcd()));
+    expect(await running.ended).toMatchObject({
+      code: 3,
+      stderr: expect.stringContaining('etcd0: etcd has exited'),
     });
   });
+
+  test('apply --remove removes no member if another option or setting is invalid, and otherwise shrinks three members to one', {
+    tags: 'extended',
+  }, async () => {
+    const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
+    const remove = ['--remove', second.name, '--remove', third.name];
+    await apply(2, without(original, second, third), ...remove, '--canary', 'etdc0');
+    const { stderr } = await apply(
+      6,
+      without(withSettings('options: { ETCD_MAX_WALS: many }'), second, third),
+      ...remove,
+    );
+    expect(stderr).toContain('nothing was changed');
+    expect(await world.list()).toHaveLength(3);
+    await world.makeLeader(third);
+    await world.round(async () => void (await apply(0, without(original, second, third), ...remove)), {
+      of: [first],
+    });
+    original = without(original, second, third);
+    await world.cluster.must(['status']);
+  });
+
+  test('a new setting is rolled back on a one-member cluster if etcd starts with it but cannot serve writes', {
+    tags: 'extended',
+  }, async () => {
+    sabotage('SNAPSHOT_COUNT=8888', 'ETCD_MAX_REQUEST_BYTES=32');
+    const { stderr } = await apply(3, withSettings('snapshotCount: 8888'));
+    expect(stderr).toContain('has not served a write');
+    await etcdctl(world.cluster, world.nodes[0]!, ['put', 'after', 'rollback']);
+  });
+});
+
+describe('five members', { tags: 'extended' }, () => {
+  useCluster(5);
+
+  test('two members that are down after losing their addresses move to new ones in one apply and keep their member IDs', async () => {
+    const lost = world.nodes.slice(3);
+    const ids = async () => (await world.list())!.map(({ id }) => id).sort();
+    const before = await ids();
+    sabotage(lost.map(({ peerURL }) => `LISTEN_PEER_URLS=${peerURL}`).join('|'));
+    await world.round(async () => {
+      for (const [at, node] of lost.entries()) {
+        await node.killEtcd();
+        node.address = `127.0.0.${21 + at}`;
+        original = relocated(original, node, node.address);
+      }
+      await apply(0, original);
+    });
+    expect(await ids()).toEqual(before);
+  });
+
+  test('a dead host that is rebuilt with the same name and a new address joins', async () => {
+    const { cluster } = world;
+    const node = world.nodes[2]!;
+    await world.round(async () => {
+      await node.terminateAgent();
+      await node.killEtcd();
+      for (const path of [node.stateDir, node.runDir, node.dataDir, node.confDir])
+        rmSync(path, { recursive: true });
+      node.address = '127.0.0.23';
+      node.configure({});
+      await node.startAgent();
+      const { stderr } = await apply(0, relocated(original, node, node.address));
+      expect(stderr).toContain(`token ${node.name} --replace`);
+      const { stdout } = await cluster.must(['token', node.name, '--replace']);
+      await node.agentCommand(['enrol', '--token-file', '-'], { stdin: stdout });
+      await cluster.must(['bootstrap', '--yes'], { timeoutMs: 150_000 });
+    });
+    await cluster.must(['status']);
+  });
+});

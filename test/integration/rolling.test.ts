@@ -12,8 +12,6 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
-import { runsCase } from '../support/rotating-cases.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
@@ -79,39 +77,39 @@ describe('a running three-member cluster', () => {
     expect(await pending()).toEqual([]);
   });
 
-  if (runsCase('streamClientSelfTest')) {
-    test('the test client for leases and watches detects expired leases and missed events when its member hangs', async () => {
-      const { cluster } = world;
-      const [stalled, other] = (await world.followers()) as [TestNode, TestNode];
-      const writer = await BackgroundWriter.start(cluster, 'stalled/');
-      const endpoints = [stalled.clientURL];
-      const streams = await StreamClient.start(cluster, writer, {
-        ttlSeconds: 3,
-        endpoints: () => endpoints,
-      });
-      const pid = stalled.etcdPid()!;
-      // The agent would restart the member, which closes its connections.
-      stalled.pauseAgent();
-      await suspendEtcd(stalled);
-      try {
-        const hasNoLease = async () => (await etcdctl(cluster, other, ['lease', 'list'])).includes('found 0');
-        await waitFor('the leases to expire', hasNoLease, 60_000, 500);
-        await writer.waitForWrites(3);
-        const { revision } = await waitFor('a status', () => world.status(other));
-        await etcdctl(cluster, other, ['compact', revision]);
-        endpoints.push(other.clientURL);
-        expect((await streams.stop()).problems).toEqual([
-          '3 of 3 leases of 3 s expired',
-          expect.stringMatching(/^the watch missed \d+ writes because its revision was compacted/),
-        ]);
-      } finally {
-        kill(pid, 'SIGCONT');
-        stalled.resumeAgent();
-        await Promise.all([streams.close(), writer.stop()]);
-      }
-      await world.waitUntilHealthy(60_000);
+  test('the test client for leases and watches detects expired leases and missed events when its member hangs', {
+    tags: 'extended',
+  }, async () => {
+    const { cluster } = world;
+    const [stalled, other] = (await world.followers()) as [TestNode, TestNode];
+    const writer = await BackgroundWriter.start(cluster, 'stalled/');
+    const endpoints = [stalled.clientURL];
+    const streams = await StreamClient.start(cluster, writer, {
+      ttlSeconds: 3,
+      endpoints: () => endpoints,
     });
-  }
+    const pid = stalled.etcdPid()!;
+    // The agent would restart the member, which closes its connections.
+    stalled.pauseAgent();
+    await suspendEtcd(stalled);
+    try {
+      const hasNoLease = async () => (await etcdctl(cluster, other, ['lease', 'list'])).includes('found 0');
+      await waitFor('the leases to expire', hasNoLease, 60_000, 500);
+      await writer.waitForWrites(3);
+      const { revision } = await waitFor('a status', () => world.status(other));
+      await etcdctl(cluster, other, ['compact', revision]);
+      endpoints.push(other.clientURL);
+      expect((await streams.stop()).problems).toEqual([
+        '3 of 3 leases of 3 s expired',
+        expect.stringMatching(/^the watch missed \d+ writes because its revision was compacted/),
+      ]);
+    } finally {
+      kill(pid, 'SIGCONT');
+      stalled.resumeAgent();
+      await Promise.all([streams.close(), writer.stop()]);
+    }
+    await world.waitUntilHealthy(60_000);
+  });
 
   test('an apply dry run lists the planned restarts, and --no-restart leaves them pending', async () => {
     const file = edited('maxRequestBytes: 2000000');
@@ -175,30 +173,24 @@ describe('a running three-member cluster', () => {
     });
   });
 
-  if (rotatingVariant([false, false, true])) {
-    test.runIf(needs('root'))(
-      'restarts no member if one host has no disk space for the new settings',
-      async ({ skip, onTestFinished }) => {
-        const { cluster } = world;
-        const node = cluster.node('etcd1');
-        const copy = join(node.dir, 'state-copy');
-        await node.terminateAgent();
-        cpSync(node.stateDir, copy, { recursive: true });
-        const disk = mountSmallDisk(node.stateDir, '16m', skip);
-        onTestFinished(() => disk.unmount());
-        cpSync(copy, node.stateDir, { recursive: true });
-        await node.startAgent();
-        const pids = cluster.etcdPids();
-        disk.fill();
-        const refused = await cluster.coordinator([
-          'apply',
-          '-f',
-          edited('maxRequestBytes: 3000000'),
-          '--yes',
-        ]);
-        expectExit(refused, 1, /etcd1 failed: .*ENOSPC[\s\S]*next: +free up disk space/);
-        expect(cluster.etcdPids()).toEqual(pids);
-      },
-    );
-  }
+  test.runIf(needs('root'))(
+    'restarts no member if one host has no disk space for the new settings',
+    { tags: 'extended' },
+    async ({ skip, onTestFinished }) => {
+      const { cluster } = world;
+      const node = cluster.node('etcd1');
+      const copy = join(node.dir, 'state-copy');
+      await node.terminateAgent();
+      cpSync(node.stateDir, copy, { recursive: true });
+      const disk = mountSmallDisk(node.stateDir, '16m', skip);
+      onTestFinished(() => disk.unmount());
+      cpSync(copy, node.stateDir, { recursive: true });
+      await node.startAgent();
+      const pids = cluster.etcdPids();
+      disk.fill();
+      const refused = await cluster.coordinator(['apply', '-f', edited('maxRequestBytes: 3000000'), '--yes']);
+      expectExit(refused, 1, /etcd1 failed: .*ENOSPC[\s\S]*next: +free up disk space/);
+      expect(cluster.etcdPids()).toEqual(pids);
+    },
+  );
 });

@@ -18,10 +18,7 @@ import {
   startS3Server,
   virtualHostDomain,
 } from '../support/s3-server.js';
-import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
-
-const sampledTest = testSampler(4);
 
 const { Bucket, downloadSnapshot, listSnapshots, probeBucket, snapshotObjectKeys, uploadSnapshot } = offsite;
 const small = Buffer.from('content');
@@ -75,46 +72,43 @@ describe.runIf(needs('s3'))('the S3 client', () => {
     expect(outcome.code, describeOutcome(outcome)).toBe(0);
   }
 
-  sampledTest(
-    'a multipart snapshot survives failed requests, and rclone and age alone can read it',
-    async () => {
-      const { front, bucket, direct } = await setUp({ tls: true });
-      const snapshot = snapshotOf(33 * 2 ** 20);
-      const isFirst = (line: string) => front.requests.filter((each) => each === line).length === 1;
-      front.fault = ({ method, url }) => (isFirst(`${method} ${url}`) ? 'unavailable' : 'none');
-      const { name, description } = await uploadSnapshot(bucket, snapshot);
-      expect(new Set(front.requests.filter((line) => line.includes('partNumber'))).size).toBe(5);
-      expect(await listSnapshots(bucket, 'test')).toMatchObject([
-        { name, complete: true, encryptedBytes: description.encryptedBytes },
-      ]);
+  test('a multipart snapshot survives failed requests, and rclone and age alone can read it', async () => {
+    const { front, bucket, direct } = await setUp({ tls: true });
+    const snapshot = snapshotOf(33 * 2 ** 20);
+    const isFirst = (line: string) => front.requests.filter((each) => each === line).length === 1;
+    front.fault = ({ method, url }) => (isFirst(`${method} ${url}`) ? 'unavailable' : 'none');
+    const { name, description } = await uploadSnapshot(bucket, snapshot);
+    expect(new Set(front.requests.filter((line) => line.includes('partNumber'))).size).toBe(5);
+    expect(await listSnapshots(bucket, 'test')).toMatchObject([
+      { name, complete: true, encryptedBytes: description.encryptedBytes },
+    ]);
 
-      front.fault = ({ method, headers }) => (method === 'GET' && !headers.range ? 'cut' : 'none');
-      const restored = join(dir, 'restored.db');
-      expect(await downloadSnapshot(bucket, 'test', name, [key.identity], restored)).toEqual(description);
-      expect(readFileSync(restored).equals(snapshot.data)).toBe(true);
-      expect(statSync(restored).mode & 0o777).toBe(0o600);
+    front.fault = ({ method, headers }) => (method === 'GET' && !headers.range ? 'cut' : 'none');
+    const restored = join(dir, 'restored.db');
+    expect(await downloadSnapshot(bucket, 'test', name, [key.identity], restored)).toEqual(description);
+    expect(readFileSync(restored).equals(snapshot.data)).toBe(true);
+    expect(statSync(restored).mode & 0o777).toBe(0o600);
 
-      const recoveryFile = join(dir, 'recovery');
-      const encrypted = join(dir, 'copy.age');
-      const recovery = { ...key, passphrase: 'words', cluster: 'test', destination: bucket.destination };
-      writeFileSync(recoveryFile, offsite.formatRecoveryFile(recovery));
-      const object = `s3:${direct.bucket}/${snapshotObjectKeys(direct, 'test', name).data}`;
-      await must(rcloneBinary(), ['copyto', object, encrypted], rcloneEnvironment(s3));
-      await must(ageBinary(), [
-        '--decrypt',
-        '--identity',
-        recoveryFile,
-        '--output',
-        `${restored}.2`,
-        encrypted,
-      ]);
-      expect(readFileSync(`${restored}.2`).equals(snapshot.data)).toBe(true);
+    const recoveryFile = join(dir, 'recovery');
+    const encrypted = join(dir, 'copy.age');
+    const recovery = { ...key, passphrase: 'words', cluster: 'test', destination: bucket.destination };
+    writeFileSync(recoveryFile, offsite.formatRecoveryFile(recovery));
+    const object = `s3:${direct.bucket}/${snapshotObjectKeys(direct, 'test', name).data}`;
+    await must(rcloneBinary(), ['copyto', object, encrypted], rcloneEnvironment(s3));
+    await must(ageBinary(), [
+      '--decrypt',
+      '--identity',
+      recoveryFile,
+      '--output',
+      `${restored}.2`,
+      encrypted,
+    ]);
+    expect(readFileSync(`${restored}.2`).equals(snapshot.data)).toBe(true);
 
-      front.fault = 'none';
-      await offsite.deleteSnapshot(bucket, 'test', name);
-      expect(await bucket.list('')).toEqual([]);
-    },
-  );
+    front.fault = 'none';
+    await offsite.deleteSnapshot(bucket, 'test', name);
+    expect(await bucket.list('')).toEqual([]);
+  });
 
   test('a file from the age program can be decrypted', async () => {
     const { file, data } = snapshotOf(200_000);
@@ -149,29 +143,26 @@ describe.runIf(needs('s3'))('the S3 client', () => {
     await expectFailure('damagedObject');
   });
 
-  sampledTest(
-    'an upload that fails on a full bucket, a damaged local file or a cancellation leaves no objects or multipart parts',
-    async () => {
-      const { front, bucket, destination } = await setUp();
-      const snapshot = snapshotOf(2 * multipartBytes);
-      const isSecondPart = (url = '') => url.includes('partNumber=2');
-      front.fault = ({ url }) => (isSecondPart(url) ? 'full' : 'none');
-      await expect(uploadSnapshot(bucket, snapshot)).rejects.toMatchObject({ kind: 'bucketFull' });
+  test('an upload that fails on a full bucket, a damaged local file or a cancellation leaves no objects or multipart parts', async () => {
+    const { front, bucket, destination } = await setUp();
+    const snapshot = snapshotOf(2 * multipartBytes);
+    const isSecondPart = (url = '') => url.includes('partNumber=2');
+    front.fault = ({ url }) => (isSecondPart(url) ? 'full' : 'none');
+    await expect(uploadSnapshot(bucket, snapshot)).rejects.toMatchObject({ kind: 'bucketFull' });
 
-      const cancel = new AbortController();
-      front.fault = ({ url }) => {
-        if (isSecondPart(url)) cancel.abort(new Error('cancelled'));
-        return 'none';
-      };
-      const cancellable = new Bucket(destination, s3.credentials.full, { signal: cancel.signal });
-      await expect(uploadSnapshot(cancellable, snapshot)).rejects.toThrow('cancelled');
+    const cancel = new AbortController();
+    front.fault = ({ url }) => {
+      if (isSecondPart(url)) cancel.abort(new Error('cancelled'));
+      return 'none';
+    };
+    const cancellable = new Bucket(destination, s3.credentials.full, { signal: cancel.signal });
+    await expect(uploadSnapshot(cancellable, snapshot)).rejects.toThrow('cancelled');
 
-      writeFileSync(snapshot.file, snapshot.data.fill(0, 0, 16));
-      await expect(uploadSnapshot(bucket, snapshot)).rejects.toMatchObject({ kind: 'invalidFile' });
-      expect(front.requests.filter((line) => /^DELETE .*uploadId/.test(line))).toHaveLength(3);
-      expect(await listSnapshots(bucket, 'test')).toEqual([]);
-    },
-  );
+    writeFileSync(snapshot.file, snapshot.data.fill(0, 0, 16));
+    await expect(uploadSnapshot(bucket, snapshot)).rejects.toMatchObject({ kind: 'invalidFile' });
+    expect(front.requests.filter((line) => /^DELETE .*uploadId/.test(line))).toHaveLength(3);
+    expect(await listSnapshots(bucket, 'test')).toEqual([]);
+  });
 
   test('the parts of an upload that could not be aborted are removed later', async () => {
     const { front, bucket } = await setUp({ attempts: 1 });
@@ -186,7 +177,7 @@ describe.runIf(needs('s3'))('the S3 client', () => {
     expect(await bucket.abortStaleUploads('backups/test/', 0)).toBe(0);
   });
 
-  sampledTest('a listing returns more than 1,000 objects, and keys with special characters', async () => {
+  test('a listing returns more than 1,000 objects, and keys with special characters', async () => {
     const bucket = new Bucket(await s3.createBucket(), s3.credentials.full);
     const keys = [...Array.from({ length: 1_004 }, (_, index) => `a/${index}`), `a/é +&<'%41?#=(*)`];
     for (let first = 0; first < keys.length; first += 8)
@@ -195,23 +186,20 @@ describe.runIf(needs('s3'))('the S3 client', () => {
     expect((await bucket.list('a/')).map((object) => object.key).sort()).toEqual(keys.sort());
   });
 
-  sampledTest(
-    'write-only credentials can upload, and the permission probe reports missing read, list and delete access',
-    async () => {
-      const destination = await s3.createBucket();
-      const bucketOf = (name: keyof S3Server['credentials']) => new Bucket(destination, s3.credentials[name]);
-      const probe = (name: keyof S3Server['credentials']) => probeBucket(bucketOf(name), 'test', name);
-      expect(await probe('full')).toEqual({ read: true, list: true, delete: true });
-      expect(await bucketOf('full').list('')).toEqual([]);
-      expect(await probe('noDelete')).toEqual({ read: true, list: true, delete: false });
-      expect(await probe('writeOnly')).toEqual({ read: false, list: false, delete: false });
-      const { name } = await uploadSnapshot(bucketOf('writeOnly'), snapshotOf(multipartBytes));
-      await expect(offsite.deleteSnapshot(bucketOf('noDelete'), 'test', name)).rejects.toMatchObject({
-        kind: 'accessDenied',
-      });
-      expect(await listSnapshots(bucketOf('full'), 'test')).toMatchObject([{ name, complete: true }]);
-    },
-  );
+  test('write-only credentials can upload, and the permission probe reports missing read, list and delete access', async () => {
+    const destination = await s3.createBucket();
+    const bucketOf = (name: keyof S3Server['credentials']) => new Bucket(destination, s3.credentials[name]);
+    const probe = (name: keyof S3Server['credentials']) => probeBucket(bucketOf(name), 'test', name);
+    expect(await probe('full')).toEqual({ read: true, list: true, delete: true });
+    expect(await bucketOf('full').list('')).toEqual([]);
+    expect(await probe('noDelete')).toEqual({ read: true, list: true, delete: false });
+    expect(await probe('writeOnly')).toEqual({ read: false, list: false, delete: false });
+    const { name } = await uploadSnapshot(bucketOf('writeOnly'), snapshotOf(multipartBytes));
+    await expect(offsite.deleteSnapshot(bucketOf('noDelete'), 'test', name)).rejects.toMatchObject({
+      kind: 'accessDenied',
+    });
+    expect(await listSnapshots(bucketOf('full'), 'test')).toMatchObject([{ name, complete: true }]);
+  });
 
   test('a virtual-hosted bucket is reachable through a proxy with a password, and a custom CA', async () => {
     const { destination } = await setUp({ tls: true });

@@ -12,12 +12,9 @@ import {
   type TestCluster,
   waitFor,
 } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { etcdctl, waitMs } from '../worlds/history/archived-cluster.js';
 import { type BucketWorld, bucketWorld } from '../worlds/history/bucket-world.js';
-
-const sources = rotatingVariant([['s3:latest'], ['latest'], ['s3:latest'], ['latest', 's3:latest']]);
 
 const confirmed = ['--yes', '--confirm', 'test'];
 
@@ -46,7 +43,7 @@ describe.runIf(needs('s3'))('histories in a bucket', () => {
     return world.close;
   });
 
-  test.each(sources)(
+  test.each(['latest', 's3:latest'])(
     'the command that a dry run of %s suggests restores the same users and leases',
     async (source) => {
       await world.waitForBase();
@@ -86,24 +83,22 @@ describe.runIf(needs('s3'))('histories in a bucket', () => {
     });
 
     // This needs a history between the outdated one and the newest.
-    if (sources.length > 1) {
-      test('a newer history that has only a log is named in a refusal, with a command for each usable history', async () => {
-        const { bucket } = world;
-        const [newest, previous, ...older] = await snapshots();
-        const key = snapshotObjectKeys(bucket.destination, cluster.name, newest!.name).description;
-        const description = await bucket.get(key, 2 ** 16);
-        onTestFinished(() => bucket.put(key, description));
-        await bucket.delete(key);
-        const history = `history ${JSON.parse(String(description)).incarnationId.slice(0, 8)}`;
-        for (const until of [[], ['--until', 'end']]) {
-          const refused = await withKey('restore', 's3:latest', ...until, '--dry-run');
-          expectExit(refused, 6, history, ...older.map(({ name }) => `restore s3:${name}`));
-          expect(documentOf(await runSuggestedCommand(refused, '-o', 'json')).file).toBe(
-            `s3:${previous!.name}`,
-          );
-        }
-      });
-    }
+    test('a newer history that has only a log is named in a refusal, with a command for each usable history', async () => {
+      const { bucket } = world;
+      const [newest, previous, ...older] = await snapshots();
+      const key = snapshotObjectKeys(bucket.destination, cluster.name, newest!.name).description;
+      const description = await bucket.get(key, 2 ** 16);
+      onTestFinished(() => bucket.put(key, description));
+      await bucket.delete(key);
+      const history = `history ${JSON.parse(String(description)).incarnationId.slice(0, 8)}`;
+      for (const until of [[], ['--until', 'end']]) {
+        const refused = await withKey('restore', 's3:latest', ...until, '--dry-run');
+        expectExit(refused, 6, history, ...older.map(({ name }) => `restore s3:${name}`));
+        expect(documentOf(await runSuggestedCommand(refused, '-o', 'json')).file).toBe(
+          `s3:${previous!.name}`,
+        );
+      }
+    });
 
     test('s3:latest restores the newest history, and --until end returns the writes made after its last snapshot', async () => {
       const plan = documentOf(await withKey('restore', 's3:latest', '--dry-run', '-o', 'json'));

@@ -7,9 +7,7 @@ import { listSnapshots, readSnapshotDescription, snapshotObjectKeys } from '@etc
 import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { runSuggestedCommand } from '../support/advice.js';
 import { expectExit, type ProgramOutcome, sleep, type TestCluster, waitFor } from '../support/index.js';
-import { rotatingSample, rotatingVariant } from '../support/rotation.js';
 import { ageBinary } from '../support/s3-server.js';
-import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
 import {
   archiveSegmentPaths,
@@ -20,8 +18,6 @@ import {
   workerPid,
 } from '../worlds/history/archived-cluster.js';
 import { type BucketWorld, bucketWorld } from '../worlds/history/bucket-world.js';
-
-const sampledTest = testSampler(3);
 
 let world: BucketWorld;
 let cluster: TestCluster;
@@ -128,11 +124,10 @@ describe.runIf(needs('s3'))('the log in S3', () => {
     await cluster.startAgents();
   });
 
-  sampledTest(
-    'a bucket that hangs or is down blocks neither a repair nor the local archive, and receives the backlog afterward',
-    async () => {
+  test.each(['hang', 'unavailable'] as const)(
+    'a failing bucket (%s) blocks neither a repair nor the local archive, and receives the backlog afterward',
+    async (fault) => {
       const node = cluster.node('etcd0');
-      const fault = rotatingVariant(['hang', 'unavailable'] as const);
       world.front.fault = fault;
       const before = world.front.requests.length;
       await put(fault);
@@ -188,7 +183,7 @@ describe.runIf(needs('s3'))('the log in S3', () => {
     ['renamed to another revision', (bytes) => bytes, { revision: 999 }],
   ];
 
-  test.each(rotatingSample(damages, 4))(
+  test.each(damages)(
     'a segment that was %s is named, with the last revision before it',
     async (damage, change, name) => {
       for (const { key, ...own } of await segmentsOfSecond())
@@ -200,7 +195,7 @@ describe.runIf(needs('s3'))('the log in S3', () => {
     },
   );
 
-  sampledTest('if the snapshot is damaged, the suggested command replays from the previous one', async () => {
+  test('if the snapshot is damaged, the suggested command replays from the previous one', async () => {
     await replace(
       snapshotObjectKeys(world.bucket.destination, cluster.name, (await snapshots())[0]!.name).data,
       flipLastBit,
@@ -210,19 +205,16 @@ describe.runIf(needs('s3'))('the log in S3', () => {
     expect(revisionOf(await runSuggestedCommand(failed))).toBe(marks.second);
   });
 
-  sampledTest(
-    'a replay across a key rotation asks for both recovery files, and works with them',
-    async () => {
-      const rotated = join(cluster.dir, 'rotated.txt');
-      await cluster.must(['backup', 'init', '--rotate', '--recovery-file', rotated]);
-      expectExit(await apply(true), 0);
-      const revision = await world.waitForUpload(await put('rotated'));
-      const failed = await verify(revision);
-      appendFileSync(world.recoveryFile, readFileSync(rotated));
-      expectExit(failed, 1, 'cat OLD NEW');
-      expect(revisionOf(await verify(revision))).toBe(revision);
-    },
-  );
+  test('a replay across a key rotation asks for both recovery files, and works with them', async () => {
+    const rotated = join(cluster.dir, 'rotated.txt');
+    await cluster.must(['backup', 'init', '--rotate', '--recovery-file', rotated]);
+    expectExit(await apply(true), 0);
+    const revision = await world.waitForUpload(await put('rotated'));
+    const failed = await verify(revision);
+    appendFileSync(world.recoveryFile, readFileSync(rotated));
+    expectExit(failed, 1, 'cat OLD NEW');
+    expect(revisionOf(await verify(revision))).toBe(revision);
+  });
 
   test('pruning deletes exactly the segments that precede the snapshots within s3.keep', async () => {
     await uploadSnapshot();
@@ -239,17 +231,14 @@ describe.runIf(needs('s3'))('the log in S3', () => {
     expectExit(await verify(marks.second), 6, 'before the recovery window');
   });
 
-  sampledTest(
-    'after archiving is disabled, --until end refuses a log that is older than the newest snapshot',
-    async () => {
-      await world.waitForUpload(await put('archived'));
-      expectExit(await apply(false), 0);
-      await until('the archive workers to exit', () =>
-        cluster.nodes.every((node) => workerPid(node, 'archive') === undefined),
-      );
-      await put('unarchived');
-      await uploadSnapshot();
-      expectExit(await verify('end'), 6, 'is newer', 'without --until');
-    },
-  );
+  test('after archiving is disabled, --until end refuses a log that is older than the newest snapshot', async () => {
+    await world.waitForUpload(await put('archived'));
+    expectExit(await apply(false), 0);
+    await until('the archive workers to exit', () =>
+      cluster.nodes.every((node) => workerPid(node, 'archive') === undefined),
+    );
+    await put('unarchived');
+    await uploadSnapshot();
+    expectExit(await verify('end'), 6, 'is newer', 'without --until');
+  });
 });

@@ -11,7 +11,6 @@ import {
   skipWithoutFaketime,
   type TestCluster,
 } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { valuesWithPrefix, waitForRecoveryWindows, waitMs } from '../worlds/history/archived-cluster.js';
 import { type BucketWorld, bucketWorld } from '../worlds/history/bucket-world.js';
@@ -93,8 +92,7 @@ describe.runIf(needs('s3'))(`etcd ${version} with a 16 MiB quota`, () => {
   });
 });
 
-describe.runIf(needs('s3'))('the advice of a restore', () => {
-  const source = rotatingVariant(['s3:latest', 'latest']);
+describe.runIf(needs('s3')).each(['s3:latest', 'latest'])('the advice of a restore from %s', (source) => {
   let omittedRevision: number;
 
   beforeAll(async () => {

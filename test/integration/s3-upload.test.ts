@@ -20,15 +20,11 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { type S3FaultProxy, startS3FaultProxy } from '../support/s3-fault-proxy.js';
 import { ageBinary, credentialsText, type S3Server, startS3Server } from '../support/s3-server.js';
 import type { TestNode } from '../support/test-node.js';
 import { needs } from '../tools/needs.js';
 import { workerPid } from '../worlds/history/archived-cluster.js';
-
-/** Each rotation runs at most one group of the tests that prove no required claim. */
-const group = rotatingVariant(['none', 'none', 'failed uploads', 'credentials'] as const);
 
 let s3: S3Server;
 let front: S3FaultProxy;
@@ -181,103 +177,109 @@ describe.runIf(needs('s3'))('snapshot uploads', () => {
     await apply();
   });
 
-  if (group === 'failed uploads') {
-    test('a hung upload does not block stopping the agent, does not count as complete, and is retried after the agent restarts', async () => {
-      const before = await complete();
-      let isHanging = false;
-      front.fault = ({ method, url }) => {
-        const isDescription = method === 'PUT' && /snapshots\/.*\.json/.test(url!);
-        isHanging ||= isDescription;
-        return isDescription ? 'hang' : 'none';
-      };
-      const command = cluster.startCoordinator(['snapshot', 'upload']);
-      await waitFor('the upload to hang', () => isHanging, waitMs);
-      const worker = workerPid(node, 'upload')!;
-      expect(getPriority(worker)).toBeGreaterThanOrEqual(10);
-      printed += commandLine(worker) + readFileSync(`/proc/${worker}/environ`, 'utf8');
-      await node.terminateAgent('SIGTERM');
-      expect(commandLine(worker)).toBe('');
-      expect((await command.ended).code).not.toBe(0);
-      expect(await complete()).toEqual(before);
-      front.fault = 'none';
-      await node.startAgent();
-      await waitFor(
-        'the retry and the pruning',
-        async () => !(await complete()).includes(before[1]!),
-        waitMs,
-        300,
-      );
-      expect((await complete()).slice(1)).toEqual([before[0], before[2]]);
-    });
+  test('a hung upload does not block stopping the agent, does not count as complete, and is retried after the agent restarts', {
+    tags: 'extended',
+  }, async () => {
+    const before = await complete();
+    let isHanging = false;
+    front.fault = ({ method, url }) => {
+      const isDescription = method === 'PUT' && /snapshots\/.*\.json/.test(url!);
+      isHanging ||= isDescription;
+      return isDescription ? 'hang' : 'none';
+    };
+    const command = cluster.startCoordinator(['snapshot', 'upload']);
+    await waitFor('the upload to hang', () => isHanging, waitMs);
+    const worker = workerPid(node, 'upload')!;
+    expect(getPriority(worker)).toBeGreaterThanOrEqual(10);
+    printed += commandLine(worker) + readFileSync(`/proc/${worker}/environ`, 'utf8');
+    await node.terminateAgent('SIGTERM');
+    expect(commandLine(worker)).toBe('');
+    expect((await command.ended).code).not.toBe(0);
+    expect(await complete()).toEqual(before);
+    front.fault = 'none';
+    await node.startAgent();
+    await waitFor(
+      'the retry and the pruning',
+      async () => !(await complete()).includes(before[1]!),
+      waitMs,
+      300,
+    );
+    expect((await complete()).slice(1)).toEqual([before[0], before[2]]);
+  });
 
-    test('an upload to a full bucket is reported and retried, and status is degraded once it has failed for two snapshot intervals', async () => {
-      const before = await complete();
-      front.fault = 'full';
-      await run(['snapshot', 'upload'], 1);
-      expect((await run(['status'])).document.uploads).toMatchObject({
-        overdue: false,
-        failures: [{ kind: 'bucketFull' }],
-      });
-      expect((await run(['events'])).stdout).toMatch(/"kind": ?"bucketFull"/);
-      await node.terminateAgent();
-      const path = join(node.stateDir, 'uploads.json');
-      const progress = JSON.parse(readFileSync(path, 'utf8'));
-      writeFileSync(
-        path,
-        JSON.stringify({
-          ...progress,
-          failure: { ...progress.failure, since: new Date(Date.now() - 3 * 3_600_000) },
-        }),
-      );
-      await node.startAgent();
-      expect((await run(['status'], 3)).document.uploads).toMatchObject({ overdue: true });
-      expect(await complete()).toEqual(before);
-      front.fault = 'none';
-      await waitFor(
-        'status to recover',
-        async () => (await cluster.coordinator(['status'])).code === 0,
-        waitMs,
-        4_000,
-      );
+  test('an upload to a full bucket is reported and retried, and status is degraded once it has failed for two snapshot intervals', {
+    tags: 'extended',
+  }, async () => {
+    const before = await complete();
+    front.fault = 'full';
+    await run(['snapshot', 'upload'], 1);
+    expect((await run(['status'])).document.uploads).toMatchObject({
+      overdue: false,
+      failures: [{ kind: 'bucketFull' }],
     });
-  }
+    expect((await run(['events'])).stdout).toMatch(/"kind": ?"bucketFull"/);
+    await node.terminateAgent();
+    const path = join(node.stateDir, 'uploads.json');
+    const progress = JSON.parse(readFileSync(path, 'utf8'));
+    writeFileSync(
+      path,
+      JSON.stringify({
+        ...progress,
+        failure: { ...progress.failure, since: new Date(Date.now() - 3 * 3_600_000) },
+      }),
+    );
+    await node.startAgent();
+    expect((await run(['status'], 3)).document.uploads).toMatchObject({ overdue: true });
+    expect(await complete()).toEqual(before);
+    front.fault = 'none';
+    await waitFor(
+      'status to recover',
+      async () => (await cluster.coordinator(['status'])).code === 0,
+      waitMs,
+      4_000,
+    );
+  });
 
-  if (group === 'credentials') {
-    test('apply rotates the credentials with an unchanged topology, and keeps them if the new ones fail', async () => {
-      const pid = node.etcdPid();
-      const stored = readFileSync(credentialsOn(node), 'utf8');
-      useCredentials({ ...s3.credentials.writeOnly, secretAccessKey: 'wrong' });
-      await apply(6);
-      expect(readFileSync(credentialsOn(node), 'utf8')).toBe(stored);
-      useCredentials(s3.credentials.writeOnly);
-      expect((await apply()).stderr).toContain('snapshots.s3.keep');
-      expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.writeOnly.secretAccessKey);
-      const before = await complete();
-      expect([await upload(), ...before]).toEqual(await complete());
-      expect(node.etcdPid()).toBe(pid);
-    });
+  test('apply rotates the credentials with an unchanged topology, and keeps them if the new ones fail', {
+    tags: 'extended',
+  }, async () => {
+    const pid = node.etcdPid();
+    const stored = readFileSync(credentialsOn(node), 'utf8');
+    useCredentials({ ...s3.credentials.writeOnly, secretAccessKey: 'wrong' });
+    await apply(6);
+    expect(readFileSync(credentialsOn(node), 'utf8')).toBe(stored);
+    useCredentials(s3.credentials.writeOnly);
+    expect((await apply()).stderr).toContain('snapshots.s3.keep');
+    expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.writeOnly.secretAccessKey);
+    const before = await complete();
+    expect([await upload(), ...before]).toEqual(await complete());
+    expect(node.etcdPid()).toBe(pid);
+  });
 
-    test('bootstrap refuses a bucket prefix that another cluster with the same name already uses', async (context) => {
-      useCredentials(s3.credentials.full);
-      const twin = await clusterForTest(context, { nodes: 1 });
-      twin.writeTopology(topologyOf(twin));
-      await twin.prepare();
-      expectExit(await twin.bootstrap(), 6, 'backups/test/owner.json');
-      expect(twin.record()).toBeUndefined();
-    });
+  test('bootstrap refuses a bucket prefix that another cluster with the same name already uses', {
+    tags: 'extended',
+  }, async (context) => {
+    useCredentials(s3.credentials.full);
+    const twin = await clusterForTest(context, { nodes: 1 });
+    twin.writeTopology(topologyOf(twin));
+    await twin.prepare();
+    expectExit(await twin.bootstrap(), 6, 'backups/test/owner.json');
+    expect(twin.record()).toBeUndefined();
+  });
 
-    test('an unusable bucket does not block an unrelated change, and apply --converge rotates credentials', async () => {
-      front.fault = 'skew';
-      await apply(6, '--dry-run');
-      cluster.writeTopology(topologyOf(cluster, '2h'));
-      expect((await apply()).stderr).toContain('warning');
-      expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.writeOnly.secretAccessKey);
-      front.fault = 'none';
-      await apply(0, '--converge');
-      expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.full.secretAccessKey);
-      expect((await apply(0, '--converge')).document).toMatchObject({ changed: false });
-    });
-  }
+  test('an unusable bucket does not block an unrelated change, and apply --converge rotates credentials', {
+    tags: 'extended',
+  }, async () => {
+    front.fault = 'skew';
+    await apply(6, '--dry-run');
+    cluster.writeTopology(topologyOf(cluster, '2h'));
+    expect((await apply()).stderr).toContain('warning');
+    expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.writeOnly.secretAccessKey);
+    front.fault = 'none';
+    await apply(0, '--converge');
+    expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.full.secretAccessKey);
+    expect((await apply(0, '--converge')).document).toMatchObject({ changed: false });
+  });
 
   test("the S3 secret key is stored only in the agent's key directory, and is deleted when S3 is removed from the topology", async () => {
     const secrets = Object.values(s3.credentials).map(({ secretAccessKey }) => secretAccessKey);

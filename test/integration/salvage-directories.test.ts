@@ -27,7 +27,6 @@ import {
   startProgram,
 } from '../support/programs.js';
 import { mountSmallDisk } from '../support/small-disk.js';
-import { testSampler } from '../support/test-sampler.js';
 import { waitFor } from '../support/wait.js';
 import { createWorkspace } from '../support/workspace.js';
 import { needs } from '../tools/needs.js';
@@ -36,8 +35,6 @@ import { damageDatabase, pagesInUse } from '../worlds/damage/page-faults.js';
 import { keysAndLeases, withMember } from '../worlds/damage/stopped-member.js';
 import { fillDatabase, recordVersions } from '../worlds/damage/workload.js';
 import { SimChance } from '../worlds/simulated/chance.js';
-
-const sampledTest = testSampler(3);
 
 const version = rotatingEtcdVersion('3.6.18', '3.4.23', '3.5.37', '3.7.5');
 const binaries = etcdBinaries(version === '3.3.25' ? '3.4.23' : version);
@@ -152,7 +149,7 @@ describe('a salvage', () => {
     });
   });
 
-  sampledTest('returns a sound database that the log contradicts, as incomplete', async () => {
+  test('returns a sound database that the log contradicts, as incomplete', { tags: 'extended' }, async () => {
     const dataDir = copyOf(restored);
     const other = await withMember(binaries, undefined, async (etcd) => {
       for (let at = 0; at < 6; at++) await etcd.call('kv/put', { key: btoa(`other${at}`), value: btoa('x') });
@@ -163,7 +160,7 @@ describe('a salvage', () => {
     expect(await stateOf(await salvage([dataDir], 3))).toEqual(other.state);
   });
 
-  sampledTest('needs only the WAL of a young cluster, and stops at --until', async () => {
+  test('needs only the WAL of a young cluster, and stops at --until', { tags: 'extended' }, async () => {
     const result = await salvage([
       join(young.dataDir, 'member/wal'),
       '--until',
@@ -173,40 +170,40 @@ describe('a salvage', () => {
     expect(await stateOf(result)).toEqual(young.middle);
   });
 
-  sampledTest(
-    'uses the previous transaction of a database alone, and everything with its separate WAL directory',
-    async () => {
-      const dataDir = copyOf(restored, 'wal');
-      const database = readFileSync(join(dataDir, 'member/snap/db'));
-      pagesInUse(database)[0]!.bytes.fill(0);
-      writeFileSync(join(dataDir, 'member/snap/db'), database);
-      const result = await salvage([dataDir, '--data-dir', join(restored.dataDir, 'member/wal')]);
-      expect(result).toMatchObject({ grade: 'noDamageFound', base: { kind: 'repaired' } });
-      expect(await stateOf(result)).toEqual(restored.end);
-      const withoutLog = await salvage([dataDir], 3);
-      expect(withoutLog).toMatchObject({
-        base: { kind: 'previousTransaction' },
-        lost: [{ unit: 'entries' }],
-      });
-      expect((await stateOf(withoutLog)).keys).toEqual(restored.end.keys);
-    },
-  );
+  test('uses the previous transaction of a database alone, and everything with its separate WAL directory', {
+    tags: 'extended',
+  }, async () => {
+    const dataDir = copyOf(restored, 'wal');
+    const database = readFileSync(join(dataDir, 'member/snap/db'));
+    pagesInUse(database)[0]!.bytes.fill(0);
+    writeFileSync(join(dataDir, 'member/snap/db'), database);
+    const result = await salvage([dataDir, '--data-dir', join(restored.dataDir, 'member/wal')]);
+    expect(result).toMatchObject({ grade: 'noDamageFound', base: { kind: 'repaired' } });
+    expect(await stateOf(result)).toEqual(restored.end);
+    const withoutLog = await salvage([dataDir], 3);
+    expect(withoutLog).toMatchObject({
+      base: { kind: 'previousTransaction' },
+      lost: [{ unit: 'entries' }],
+    });
+    expect((await stateOf(withoutLog)).keys).toEqual(restored.end.keys);
+  });
 
-  sampledTest(
-    'prefers a repair to the previous transaction if detached leaves have later writes',
-    async () => {
-      const dataDir = copyOf(restored, 'wal');
-      const database = Buffer.from(restored.afterWrite);
-      const { revision } = await readBackend(readerOf(database));
-      pagesInUse(database)[0]!.bytes.fill(0);
-      writeFileSync(join(dataDir, 'member/snap/db'), database);
-      const result = await salvage([dataDir], 3);
-      expect(result).toMatchObject({ base: { kind: 'repaired' } });
-      expect((await stateOf(result)).revision).toBe(Number(revision));
-    },
-  );
+  test('prefers a repair to the previous transaction if detached leaves have later writes', {
+    tags: 'extended',
+  }, async () => {
+    const dataDir = copyOf(restored, 'wal');
+    const database = Buffer.from(restored.afterWrite);
+    const { revision } = await readBackend(readerOf(database));
+    pagesInUse(database)[0]!.bytes.fill(0);
+    writeFileSync(join(dataDir, 'member/snap/db'), database);
+    const result = await salvage([dataDir], 3);
+    expect(result).toMatchObject({ base: { kind: 'repaired' } });
+    expect((await stateOf(result)).revision).toBe(Number(revision));
+  });
 
-  sampledTest('uses a leftover database from the leader after etcd rejects the newer one', async () => {
+  test('uses a leftover database from the leader after etcd rejects the newer one', {
+    tags: 'extended',
+  }, async () => {
     const dataDir = copyOf(restored);
     const path = join(dataDir, 'member/snap/0000000000000005.snap.db');
     writeFileSync(path, readFileSync(restored.snapshot).subarray(0, -32));
@@ -223,7 +220,9 @@ describe('a salvage', () => {
     expect((await start(createWorkspace('output'), [dataDir]).ended).stderr).toContain('Repairing a copy');
   });
 
-  sampledTest('repairs the tree if there is no other base, and reports the lost revisions', async () => {
+  test('repairs the tree if there is no other base, and reports the lost revisions', {
+    tags: 'extended',
+  }, async () => {
     const dataDir = copyOf(restored);
     const database = readFileSync(join(dataDir, 'member/snap/db'));
     pagesInUse(database)
@@ -256,7 +255,7 @@ describe('a salvage', () => {
     expect(existsSync(join(cwd, 'restored.etcd/member/snap/db')), describeOutcome(outcome)).toBe(true);
   });
 
-  sampledTest('refuses a directory in use, and then reports its alarm', async () => {
+  test('refuses a directory in use, and then reports its alarm', { tags: 'extended' }, async () => {
     const dataDir = await withMember(binaries, undefined, async (etcd) => {
       await etcd.call('maintenance/alarm', { action: 'ACTIVATE', memberID: 1, alarm: 'NOSPACE' });
       await expectError([etcd.dataDir], 6, 'is using the data directory');
@@ -266,7 +265,9 @@ describe('a salvage', () => {
     expect(await salvage([dataDir])).toMatchObject({ alarms: ['NOSPACE'] });
   });
 
-  sampledTest('copies the database of etcd 3.3, or replays its log with etcd 3.4', async () => {
+  test('copies the database of etcd 3.3, or replays its log with etcd 3.4', {
+    tags: 'extended',
+  }, async () => {
     const old = etcdBinaries('3.3.25');
     const next = etcdBinaries('3.4.23');
     const { dataDir, state } = await withMember(old, undefined, async (etcd, etcdctl) => {
@@ -294,7 +295,7 @@ describe('a salvage leaves no file', () => {
     await expectError([join(restored.dataDir, 'member/wal')], 1, 'nothing can be salvaged');
   });
 
-  sampledTest('with unusable options', async () => {
+  test('with unusable options', { tags: 'extended' }, async () => {
     const { dataDir, end, snapshot } = restored;
     await expectError([dataDir, '--until', '2'], 2, 'the oldest usable database or snapshot is at revision');
     await expectError([dataDir, '--until', String(end.revision + 1)], 2, `ends at revision ${end.revision}`);

@@ -1,5 +1,5 @@
 /**
- * Runs a sample of the simulation's short scenarios against real etcd. The heal-*.test.ts files cover the long ones.
+ * Runs the simulation's short scenarios against real etcd. The heal-*.test.ts files cover the long ones.
  * Also covers repaired members whose database still lists them as learners.
  */
 import { readFileSync } from 'node:fs';
@@ -16,7 +16,6 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
-import { rotatingSample } from '../support/rotation.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { powerOff, wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -35,7 +34,7 @@ test('at least twenty scenarios run against real etcd', () => {
   expect(runnable.length).toBeGreaterThanOrEqual(20);
 });
 
-test.each(rotatingSample(runnable, 6))(
+test.each(runnable)(
   'a real etcd cluster reaches the expected outcome of the fault scenario $name',
   (scenario) => runScenario(world, scenario),
 );

@@ -1,6 +1,6 @@
 /**
- * Slow members with real etcd and the template's timings. The tests mostly wait, so the clusters run concurrently. Each
- * rotation runs a sample; ETCD_AGENT_TEST_SLOW=all runs every case.
+ * Slow members with real etcd and the template's timings. The tests mostly wait, so the clusters run concurrently. With
+ * ETCD_AGENT_TEST_SLOW=all, they use the default threshold and both etcd versions.
  */
 import { readFileSync } from 'node:fs';
 import { timers } from '@etcd-agent/protocol';
@@ -35,7 +35,7 @@ interface Fault extends ExpectedSlowness {
 vi.setConfig({ testTimeout: 900_000, maxConcurrency: 3 });
 
 const isComplete = process.env.ETCD_AGENT_TEST_SLOW === 'all';
-/** A sample must also pass on a busy machine, which can slow down a healthy member beyond the default limit. */
+/** The job must also pass on a busy machine, which can slow down a healthy member beyond the default limit. */
 const healing = isComplete ? {} : { slowThreshold: '250ms' };
 const sustainedMs = isComplete ? timers.sustainedMs : 15_000;
 /** Long enough for a transfer to follow a verdict, or for a verdict to follow its cause. */
@@ -83,15 +83,13 @@ const faults: readonly Fault[] = [
   },
 ];
 
-const cases = (['3.4.23', '3.7.5'] as const satisfies EtcdVersion[]).flatMap((version) =>
-  faults.map((fault) => ({ version, fault })),
-);
+const versions = rotatingSample<EtcdVersion>(['3.4.23', '3.7.5'], isComplete ? 1 : 2);
+const cases = versions.flatMap((version) => faults.map((fault) => ({ version, fault })));
 
 // The proxies of a slow link run in this process, and other clusters would delay them.
 const needsProxies = ({ fault }: (typeof cases)[number]) => fault.cause === 'network';
-const selected = isComplete ? cases : rotatingSample(cases, 12);
 
-for (const each of [...selected.filter(needsProxies), ...selected.filter((one) => !needsProxies(one))]) {
+for (const each of [...cases.filter(needsProxies), ...cases.filter((one) => !needsProxies(one))]) {
   const { version, fault } = each;
   test(`every view names the member with ${fault.name} on etcd ${version}, and leadership leaves it only if it is the leader`, {
     concurrent: !needsProxies(each),
@@ -195,10 +193,7 @@ const variations: readonly Variation[] = [
   },
 ];
 
-// A slow link runs alone, so a variation would double the duration of its rotation.
-const sampledVariations = selected.some(needsProxies) ? [] : rotatingSample(variations, 3);
-
-for (const variation of isComplete ? variations : sampledVariations)
+for (const variation of variations)
   test.concurrent(variation.title, async ({ skip }) => {
     skipUnlessPermitted('slowDisk', skip);
     const version = rotatingEtcdVersion('3.7.5', '3.4.23');

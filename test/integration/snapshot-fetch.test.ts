@@ -26,11 +26,7 @@ import {
   waitFor,
 } from '../support/index.js';
 import { problemsOf } from '../support/problems.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
-
-/** Each rotation runs at most one group of the tests that prove no required claim. */
-const group = rotatingVariant(['none', 'restores', 'failing schedule', 'downloads'] as const);
 
 interface Stored {
   readonly name: string;
@@ -114,26 +110,24 @@ test('status is degraded if no snapshot has succeeded after the grace period', a
   expect(problemsOf(outcome)[0]).toMatchObject({ id: 'snapshotsOverdue', severity: 'warning' });
 });
 
-if (group === 'failing schedule') {
-  test('status reports why scheduled snapshots fail, and stays degraded even if the topology file was just modified', async () => {
-    schedule('10s', '900000GiB');
-    await cluster.must(['apply', '-f', cluster.topologyFile]);
-    await waitFor(
-      'a degraded status',
-      async () => {
-        // The grace period is 20 s in either direction, so this leaves a slow command 35 s.
-        const soon = new Date(Date.now() + 15_000);
-        utimesSync(join(cluster.stateDir, 'cluster.yaml'), soon, soon);
-        return (await cluster.coordinator(['status'])).code === 3;
-      },
-      120_000,
-      8_000,
-    );
-    expect(await json(['status'], 3)).toMatchObject({
-      snapshots: { failures: [{ node: 'etcd0', message: expect.stringContaining('minFreeBytes') }] },
-    });
+test('status reports why scheduled snapshots fail, and stays degraded even if the topology file was just modified', async () => {
+  schedule('10s', '900000GiB');
+  await cluster.must(['apply', '-f', cluster.topologyFile]);
+  await waitFor(
+    'a degraded status',
+    async () => {
+      // The grace period is 20 s in either direction, so this leaves a slow command 35 s.
+      const soon = new Date(Date.now() + 15_000);
+      utimesSync(join(cluster.stateDir, 'cluster.yaml'), soon, soon);
+      return (await cluster.coordinator(['status'])).code === 3;
+    },
+    120_000,
+    8_000,
+  );
+  expect(await json(['status'], 3)).toMatchObject({
+    snapshots: { failures: [{ node: 'etcd0', message: expect.stringContaining('minFreeBytes') }] },
   });
-}
+});
 
 test('status changes from degraded to healthy once a scheduled snapshot succeeds after earlier failures', async () => {
   schedule('1h', '0');
@@ -177,173 +171,169 @@ test('snapshot fetch copies the newest snapshot only once, works while the state
   expect(statSync(file).ino).toBe(ino);
 });
 
-if (group === 'downloads') {
-  test('a download resumes at its offset after a connection reset', async ({ onTestFinished }) => {
-    const link = await CoordinatorLink.start(cluster);
-    onTestFinished(() => link.close());
-    const original = readFileSync(file);
-    rmSync(file);
-    link.onTraffic = () => {
-      if (link.bytes < 0.75 * original.length) return;
-      link.onTraffic = () => {};
-      link.reset();
-    };
-    const outcome = await cluster.coordinator(['snapshot', 'fetch', '--to', target], { env: link.env });
-    expectExit(outcome, 0, 'reconnected to etcd0');
-    expect(readFileSync(file).equals(original)).toBe(true);
-    expect(link.bytes).toBeLessThan(1.3 * original.length);
-  });
+test('a download resumes at its offset after a connection reset', async ({ onTestFinished }) => {
+  const link = await CoordinatorLink.start(cluster);
+  onTestFinished(() => link.close());
+  const original = readFileSync(file);
+  rmSync(file);
+  link.onTraffic = () => {
+    if (link.bytes < 0.75 * original.length) return;
+    link.onTraffic = () => {};
+    link.reset();
+  };
+  const outcome = await cluster.coordinator(['snapshot', 'fetch', '--to', target], { env: link.env });
+  expectExit(outcome, 0, 'reconnected to etcd0');
+  expect(readFileSync(file).equals(original)).toBe(true);
+  expect(link.bytes).toBeLessThan(1.3 * original.length);
+});
 
-  test('concurrent fetches into one directory all succeed', async () => {
-    const before = readdirSync(target);
-    rmSync(file);
-    await Promise.all([fetch(0), fetch(0), fetch(0)]);
-    expect(readdirSync(target).sort()).toEqual(before.sort());
-  });
+test('concurrent fetches into one directory all succeed', async () => {
+  const before = readdirSync(target);
+  rmSync(file);
+  await Promise.all([fetch(0), fetch(0), fetch(0)]);
+  expect(readdirSync(target).sort()).toEqual(before.sort());
+});
 
-  test('a dry run of data restore --from latest prints a command with the exact snapshot name, which restores the deleted key', async () => {
-    expectExit(await cluster.etcdctl(['del', 'key']), 0);
-    const outcome = await cluster.coordinator(['data', 'restore', 'key', '--from', 'latest', '--dry-run']);
-    expectExit(outcome, 0);
-    const name = `etcd0:${stored.name}`;
-    expect(outcome.stderr).toContain(`data restore key --from ${name}`);
-    expect(await json(['data', 'restore', 'key', '--from', name, '--yes'])).toMatchObject({
-      source: { file: name },
-      created: 1,
-    });
+test('a dry run of data restore --from latest prints a command with the exact snapshot name, which restores the deleted key', async () => {
+  expectExit(await cluster.etcdctl(['del', 'key']), 0);
+  const outcome = await cluster.coordinator(['data', 'restore', 'key', '--from', 'latest', '--dry-run']);
+  expectExit(outcome, 0);
+  const name = `etcd0:${stored.name}`;
+  expect(outcome.stderr).toContain(`data restore key --from ${name}`);
+  expect(await json(['data', 'restore', 'key', '--from', name, '--yes'])).toMatchObject({
+    source: { file: name },
+    created: 1,
   });
+});
 
-  test('a damaged local copy is moved aside and replaced', async () => {
-    writeFileSync(file, 'damaged');
-    const { damaged } = await fetch(3);
-    expect((damaged as string[]).map((path) => readFileSync(path, 'utf8'))).toEqual(['damaged']);
-    expect(readFileSync(file).equals(readFileSync(join(agentDir, stored.name)))).toBe(true);
-  });
-}
+test('a damaged local copy is moved aside and replaced', async () => {
+  writeFileSync(file, 'damaged');
+  const { damaged } = await fetch(3);
+  expect((damaged as string[]).map((path) => readFileSync(path, 'utf8'))).toEqual(['damaged']);
+  expect(readFileSync(file).equals(readFileSync(join(agentDir, stored.name)))).toBe(true);
+});
 
-if (group === 'restores') {
-  test("if the agents' newest snapshot is damaged, snapshot fetch falls back to an older one, but restore latest fails", async () => {
-    // From here on, keep the agent from replacing a damaged or old snapshot.
-    schedule('1h', '900000GiB');
-    await cluster.must(['apply', '-f', cluster.topologyFile]);
-    const name = stored.name.replace(/\d{8}T/, '20990101T');
-    copyFileSync(metadataOf(stored.name), metadataOf(name));
-    editJson(metadataOf(name), { name, sha256: '0'.repeat(64), at: new Date() });
-    copyFileSync(join(agentDir, stored.name), join(agentDir, name));
-    const before = readdirSync(target);
-    expect(await fetch(3, '--keep', '1')).toMatchObject({ file, skipped: [{ name }], pruned: [] });
-    expect(readdirSync(target)).toEqual(before);
-    expectExit(await cluster.coordinator(['restore', 'latest', '--dry-run']), 1);
-    expectExit(
-      await cluster.coordinator(['data', 'restore', 'key', '--from', 'latest', '--yes']),
-      1,
-      'is damaged',
-    );
-    rmSync(join(agentDir, name));
-  });
-
-  test('if the newest snapshot is too old for the schedule, snapshot fetch copies it but exits with code 3', async () => {
-    rmSync(file);
-    editJson(metadataOf(stored.name), { at: longAgo });
-    expect(await fetch(3)).toMatchObject({ file, copied: true, overdue: true });
-  });
-
-  test.runIf(needs('root'))(
-    'if the target disk is full, snapshot fetch fails and keeps the older copies',
-    async (context) => {
-      const disk = mountSmallDisk(join(cluster.dir, 'small'), '32m', (why) => context.skip(why));
-      try {
-        const older = withOldTime(basename(file));
-        copyFileSync(file, join(disk.path, older));
-        disk.fill();
-        symlinkSync(disk.path, join(cluster.dir, 'link'));
-        expectExit(
-          await cluster.coordinator(['snapshot', 'fetch', '--to', join(cluster.dir, 'link'), '--keep', '1']),
-          1,
-        );
-        expect(readdirSync(disk.path).sort()).toEqual(['filler', older]);
-      } finally {
-        disk.unmount();
-      }
-    },
+test("if the agents' newest snapshot is damaged, snapshot fetch falls back to an older one, but restore latest fails", async () => {
+  // From here on, keep the agent from replacing a damaged or old snapshot.
+  schedule('1h', '900000GiB');
+  await cluster.must(['apply', '-f', cluster.topologyFile]);
+  const name = stored.name.replace(/\d{8}T/, '20990101T');
+  copyFileSync(metadataOf(stored.name), metadataOf(name));
+  editJson(metadataOf(name), { name, sha256: '0'.repeat(64), at: new Date() });
+  copyFileSync(join(agentDir, stored.name), join(agentDir, name));
+  const before = readdirSync(target);
+  expect(await fetch(3, '--keep', '1')).toMatchObject({ file, skipped: [{ name }], pruned: [] });
+  expect(readdirSync(target)).toEqual(before);
+  expectExit(await cluster.coordinator(['restore', 'latest', '--dry-run']), 1);
+  expectExit(
+    await cluster.coordinator(['data', 'restore', 'key', '--from', 'latest', '--yes']),
+    1,
+    'is damaged',
   );
+  rmSync(join(agentDir, name));
+});
 
-  test('verify accepts the name of a stored snapshot, but prefers a local file', async () => {
-    for (const name of [stored.name, 'latest'])
-      expect(await json(['snapshot', 'verify', name])).toMatchObject({
-        path: `etcd0:${stored.name}`,
-        sha256: stored.sha256,
-      });
-    expectExit(await cluster.coordinator(['snapshot', 'verify', 'absent.snapshot.db']), 2);
-    writeFileSync(join(target, 'latest'), 'not a snapshot');
-    expectExit(await cluster.coordinator(['snapshot', 'verify', 'latest'], { cwd: target }), 1);
-  });
+test('if the newest snapshot is too old for the schedule, snapshot fetch copies it but exits with code 3', async () => {
+  rmSync(file);
+  editJson(metadataOf(stored.name), { at: longAgo });
+  expect(await fetch(3)).toMatchObject({ file, copied: true, overdue: true });
+});
 
-  test('fetch works while etcd hangs, and restore latest brings the data back', async () => {
-    expectExit(await cluster.etcdctl(['put', 'key', 'overwritten']), 0);
-    await cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);
-    const pid = cluster.etcdPids().etcd0!;
-    process.kill(pid, 'SIGSTOP');
+test.runIf(needs('root'))(
+  'if the target disk is full, snapshot fetch fails and keeps the older copies',
+  async (context) => {
+    const disk = mountSmallDisk(join(cluster.dir, 'small'), '32m', (why) => context.skip(why));
     try {
-      expect(await fetch(3)).toMatchObject({ file });
+      const older = withOldTime(basename(file));
+      copyFileSync(file, join(disk.path, older));
+      disk.fill();
+      symlinkSync(disk.path, join(cluster.dir, 'link'));
+      expectExit(
+        await cluster.coordinator(['snapshot', 'fetch', '--to', join(cluster.dir, 'link'), '--keep', '1']),
+        1,
+      );
+      expect(readdirSync(disk.path).sort()).toEqual(['filler', older]);
     } finally {
-      process.kill(pid, 'SIGKILL');
+      disk.unmount();
     }
-    await cluster.must(['restore', 'latest', '--yes', '--confirm', cluster.name], { timeoutMs: 180_000 });
-    expect((await cluster.etcdctl(['get', 'key'])).stdout).toContain('in the snapshot');
-    expect(readdirSync(cluster.stateDir).filter((name) => name.startsWith('download-'))).toEqual([]);
-  });
+  },
+);
 
-  test('if no snapshot can be taken after a restore, status is degraded, restore latest is refused and snapshot fetch warns', async () => {
-    // The agent first has to find that the disk is too full.
-    await expect.poll(async () => (await cluster.coordinator(['status'])).code, { timeout: 60_000 }).toBe(3);
-    expect(await json(['status'], 3)).toMatchObject({
-      snapshots: { newest: null, overdue: true, noneSinceRestore: true },
+test('verify accepts the name of a stored snapshot, but prefers a local file', async () => {
+  for (const name of [stored.name, 'latest'])
+    expect(await json(['snapshot', 'verify', name])).toMatchObject({
+      path: `etcd0:${stored.name}`,
+      sha256: stored.sha256,
     });
-    expectExit(
-      await cluster.coordinator(['restore', 'latest', '--dry-run']),
-      6,
-      `restore etcd0:${stored.name}`,
-    );
-    expect(await fetch(3)).toMatchObject({ predatesRestore: true });
-    schedule('1h', '0');
-    await cluster.must(['apply', '-f', cluster.topologyFile]);
-    await waitFor(
-      'the first snapshot',
-      async () => !(await cluster.coordinator(['status', '-o', 'json'])).stdout.includes('noneSinceRestore'),
-      120_000,
-      3_000,
-    );
-    await json(['status']);
-    expect(await fetch(0)).toMatchObject({ copied: true, predatesRestore: false });
-  });
+  expectExit(await cluster.coordinator(['snapshot', 'verify', 'absent.snapshot.db']), 2);
+  writeFileSync(join(target, 'latest'), 'not a snapshot');
+  expectExit(await cluster.coordinator(['snapshot', 'verify', 'latest'], { cwd: target }), 1);
+});
 
-  test('verifying a copy of a scheduled snapshot logs no refusal, and status is healthy right after its restore', async () => {
-    const copy = String((await fetch(0)).file);
-    await cluster.must(['snapshot', 'verify', copy]);
-    expect((await cluster.must(['events'])).stdout).not.toContain('snapshot.forget');
-    await cluster.must(['restore', copy, '--yes', '--confirm', cluster.name], { timeoutMs: 180_000 });
-    expect(await json(['status'])).toMatchObject({ snapshots: { overdue: false } });
-  });
+test('fetch works while etcd hangs, and restore latest brings the data back', async () => {
+  expectExit(await cluster.etcdctl(['put', 'key', 'overwritten']), 0);
+  await cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);
+  const pid = cluster.etcdPids().etcd0!;
+  process.kill(pid, 'SIGSTOP');
+  try {
+    expect(await fetch(3)).toMatchObject({ file });
+  } finally {
+    process.kill(pid, 'SIGKILL');
+  }
+  await cluster.must(['restore', 'latest', '--yes', '--confirm', cluster.name], { timeoutMs: 180_000 });
+  expect((await cluster.etcdctl(['get', 'key'])).stdout).toContain('in the snapshot');
+  expect(readdirSync(cluster.stateDir).filter((name) => name.startsWith('download-'))).toEqual([]);
+});
 
-  test('restore undo rejects options that apply only to a restore, and with --resume does nothing if no undo was interrupted', async () => {
-    const undo = (...more: string[]) =>
-      cluster.coordinator(['restore', 'undo', ...more, '--yes', '--confirm', cluster.name]);
-    const { bootstrapId } = cluster.record()!;
-    expectExit(
-      await undo('--bump-revision', '5', '--skip-hash-check'),
-      2,
-      '--bump-revision, --skip-hash-check',
-    );
-    expectExit(await undo('--resume'), 0);
-    expect(cluster.record()!.bootstrapId).toBe(bootstrapId);
+test('if no snapshot can be taken after a restore, status is degraded, restore latest is refused and snapshot fetch warns', async () => {
+  // The agent first has to find that the disk is too full.
+  await expect.poll(async () => (await cluster.coordinator(['status'])).code, { timeout: 60_000 }).toBe(3);
+  expect(await json(['status'], 3)).toMatchObject({
+    snapshots: { newest: null, overdue: true, noneSinceRestore: true },
   });
+  expectExit(
+    await cluster.coordinator(['restore', 'latest', '--dry-run']),
+    6,
+    `restore etcd0:${stored.name}`,
+  );
+  expect(await fetch(3)).toMatchObject({ predatesRestore: true });
+  schedule('1h', '0');
+  await cluster.must(['apply', '-f', cluster.topologyFile]);
+  await waitFor(
+    'the first snapshot',
+    async () => !(await cluster.coordinator(['status', '-o', 'json'])).stdout.includes('noneSinceRestore'),
+    120_000,
+    3_000,
+  );
+  await json(['status']);
+  expect(await fetch(0)).toMatchObject({ copied: true, predatesRestore: false });
+});
 
-  test('if an agent is hung, restore undo advises checking the agent service instead of reporting its host as down', async () => {
-    cluster.nodes[0]!.pauseAgent();
-    const outcome = await cluster.coordinator(['restore', 'undo', '--dry-run']);
-    cluster.nodes[0]!.resumeAgent();
-    expectExit(outcome, 6, 'slow or hung', 'on etcd0: systemctl status etcd-agent');
-    expect(outcome.stderr).not.toContain('bring etcd0 back');
-  });
-}
+test('verifying a copy of a scheduled snapshot logs no refusal, and status is healthy right after its restore', async () => {
+  const copy = String((await fetch(0)).file);
+  await cluster.must(['snapshot', 'verify', copy]);
+  expect((await cluster.must(['events'])).stdout).not.toContain('snapshot.forget');
+  await cluster.must(['restore', copy, '--yes', '--confirm', cluster.name], { timeoutMs: 180_000 });
+  expect(await json(['status'])).toMatchObject({ snapshots: { overdue: false } });
+});
+
+test('restore undo rejects options that apply only to a restore, and with --resume does nothing if no undo was interrupted', async () => {
+  const undo = (...more: string[]) =>
+    cluster.coordinator(['restore', 'undo', ...more, '--yes', '--confirm', cluster.name]);
+  const { bootstrapId } = cluster.record()!;
+  expectExit(
+    await undo('--bump-revision', '5', '--skip-hash-check'),
+    2,
+    '--bump-revision, --skip-hash-check',
+  );
+  expectExit(await undo('--resume'), 0);
+  expect(cluster.record()!.bootstrapId).toBe(bootstrapId);
+});
+
+test('if an agent is hung, restore undo advises checking the agent service instead of reporting its host as down', async () => {
+  cluster.nodes[0]!.pauseAgent();
+  const outcome = await cluster.coordinator(['restore', 'undo', '--dry-run']);
+  cluster.nodes[0]!.resumeAgent();
+  expectExit(outcome, 6, 'slow or hung', 'on etcd0: systemctl status etcd-agent');
+  expect(outcome.stderr).not.toContain('bring etcd0 back');
+});

@@ -19,7 +19,6 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 
 type Document = Record<string, unknown>;
@@ -154,62 +153,60 @@ describe(`with etcd ${version}`, () => {
     expect(await json(['snapshot', 'prune', '--keep', '1', '--yes'])).toMatchObject({ snapshots: [] });
   });
 
-  if (rotatingVariant([false, false, true])) {
-    test('agents take scheduled snapshots in turn and keep the configured number', async () => {
-      const policy = 'snapshots: { every: 10s, keep: 1, minFreeBytes: 0 }\n';
-      cluster.writeTopology(cluster.topologyText() + policy);
-      await cluster.must(['apply', '-f', cluster.topologyFile]);
-      const listed = async () =>
-        (await json(['snapshot', 'list'])).nodes as {
-          node: string;
-          schedule: { last: { ok: boolean; text: string } | null };
-          snapshots: { name: string; sha256: string; origin: string; verified: object | null }[];
-        }[];
-      const ever = new Set<string>();
-      await waitFor(
-        'two nodes to have taken three snapshots',
-        async () => {
-          const now = await listed();
-          for (const { snapshots } of now) {
-            expect(snapshots.length).toBeLessThanOrEqual(2);
-            for (const { name, verified } of snapshots) if (verified !== null) ever.add(name);
-          }
-          return ever.size >= 3 && now.filter(({ snapshots }) => snapshots.length > 0).length >= 2;
-        },
-        240_000,
-        5_000,
-      );
-      cluster.writeTopology(cluster.topologyText());
-      await cluster.must(['apply', '-f', cluster.topologyFile]);
-      // A snapshot that was already in progress can still replace the listed one.
-      const { kept, outcome } = await waitFor(
-        'a snapshot that is not pruned',
-        async () => {
-          const all = async () =>
-            (await listed()).flatMap(({ node, snapshots }) => snapshots.map((each) => ({ node, ...each })));
-          const kept = (await all())[0]!;
-          const outcome = await cluster.coordinator([
-            'snapshot',
-            'verify',
-            `${kept.node}:${kept.name}`,
-            '-o',
-            'json',
-          ]);
-          return (await all()).some(({ name }) => name === kept.name) && { kept, outcome };
-        },
-        120_000,
-      );
-      expect(outcome.code, outcome.stderr).toBe(0);
-      expect(JSON.parse(outcome.stdout)).toMatchObject({
-        sha256: kept.sha256,
-        origin: 'scheduled',
-        on: kept.node,
-      });
-      const eventsOutput = (await cluster.must(['events'])).stdout;
-      expect(eventsOutput).toMatch(/take a snapshot: no snapshot exists yet/);
-      expect(eventsOutput).toMatch(/revision \d+, \d+ keys/);
+  test('agents take scheduled snapshots in turn and keep the configured number', async () => {
+    const policy = 'snapshots: { every: 10s, keep: 1, minFreeBytes: 0 }\n';
+    cluster.writeTopology(cluster.topologyText() + policy);
+    await cluster.must(['apply', '-f', cluster.topologyFile]);
+    const listed = async () =>
+      (await json(['snapshot', 'list'])).nodes as {
+        node: string;
+        schedule: { last: { ok: boolean; text: string } | null };
+        snapshots: { name: string; sha256: string; origin: string; verified: object | null }[];
+      }[];
+    const ever = new Set<string>();
+    await waitFor(
+      'two nodes to have taken three snapshots',
+      async () => {
+        const now = await listed();
+        for (const { snapshots } of now) {
+          expect(snapshots.length).toBeLessThanOrEqual(2);
+          for (const { name, verified } of snapshots) if (verified !== null) ever.add(name);
+        }
+        return ever.size >= 3 && now.filter(({ snapshots }) => snapshots.length > 0).length >= 2;
+      },
+      240_000,
+      5_000,
+    );
+    cluster.writeTopology(cluster.topologyText());
+    await cluster.must(['apply', '-f', cluster.topologyFile]);
+    // A snapshot that was already in progress can still replace the listed one.
+    const { kept, outcome } = await waitFor(
+      'a snapshot that is not pruned',
+      async () => {
+        const all = async () =>
+          (await listed()).flatMap(({ node, snapshots }) => snapshots.map((each) => ({ node, ...each })));
+        const kept = (await all())[0]!;
+        const outcome = await cluster.coordinator([
+          'snapshot',
+          'verify',
+          `${kept.node}:${kept.name}`,
+          '-o',
+          'json',
+        ]);
+        return (await all()).some(({ name }) => name === kept.name) && { kept, outcome };
+      },
+      120_000,
+    );
+    expect(outcome.code, outcome.stderr).toBe(0);
+    expect(JSON.parse(outcome.stdout)).toMatchObject({
+      sha256: kept.sha256,
+      origin: 'scheduled',
+      on: kept.node,
     });
-  }
+    const eventsOutput = (await cluster.must(['events'])).stdout;
+    expect(eventsOutput).toMatch(/take a snapshot: no snapshot exists yet/);
+    expect(eventsOutput).toMatch(/revision \d+, \d+ keys/);
+  });
 
   test('save succeeds with a warning if the state is locked and cannot record the snapshot', async () => {
     const lock = await acquireLock(join(cluster.stateDir, 'lock'), 'another command');

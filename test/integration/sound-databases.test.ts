@@ -6,7 +6,7 @@ import { checkDatabase, editSnapshot, withOverlay } from '@etcd-agent/etcd';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type EtcdBinaries, etcdBinaries, etcdctlTimeouts, etcdVersions } from '../support/etcd-binaries.js';
 import { describeOutcome, runProgram } from '../support/programs.js';
-import { rotatingSample, rotatingVariant } from '../support/rotation.js';
+import { rotatingSample, rotatingVersion } from '../support/rotation.js';
 import { waitFor } from '../support/wait.js';
 import { createWorkspace } from '../support/workspace.js';
 import { needs } from '../tools/needs.js';
@@ -113,7 +113,7 @@ describe.runIf(needs('etcd 3.2', 'etcd 3.3.25', 'etcd 3.5.37', 'etcd 3.6.18', 'e
     });
 
     test('no database is flagged after a downgrade', async () => {
-      const [from, to] = rotatingVariant([
+      const [from, to] = rotatingVersion([
         ['3.6.18', '3.5.37'],
         ['3.7.5', '3.6.18'],
       ] as const);

@@ -21,7 +21,7 @@ import {
   stateBackupPrefix,
 } from '@etcd-agent/offsite';
 import { createAuthority } from '@etcd-agent/pki';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import {
   createWorkspace,
   describeOutcome,
@@ -33,13 +33,9 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
 import { startS3FaultProxy } from '../support/s3-fault-proxy.js';
 import { credentialsText, startS3Server } from '../support/s3-server.js';
-import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
-
-const sampledTest = testSampler(3);
 
 const procedure = /^## Rebuild in stages$(.*?)^#/ms.exec(
   readFileSync(join(import.meta.dirname, '../../docs/guides/lost-cluster.md'), 'utf8'),
@@ -47,7 +43,6 @@ const procedure = /^## Rebuild in stages$(.*?)^#/ms.exec(
 const confirmed = ['--yes', '--confirm', 'test'];
 const ecdsa = '{ algo: ecdsa, size: 256 }';
 
-/** After a restore, status is degraded until a snapshot has been uploaded. */
 /** Also waits for the first upload after a restore, which does not affect the exit code. */
 const untilHealthy = (cluster: TestCluster) =>
   waitFor(
@@ -60,12 +55,19 @@ const untilHealthy = (cluster: TestCluster) =>
     4_000,
   );
 
-const { layout, address, auth } = rotatingVariant([
-  { layout: 'new addresses', address: '127.0.0.2', auth: false },
-  { layout: 'the same addresses, with authentication', address: undefined, auth: true },
-]);
+const hasS3 = needs('s3');
 
-describe.runIf(needs('s3'))(`a cluster that is rebuilt at ${layout}`, () => {
+describe.runIf(hasS3)('a cluster that is rebuilt at new addresses', () =>
+  defineTests({ address: '127.0.0.2', auth: false }),
+);
+
+describe.runIf(hasS3)(
+  'a cluster that is rebuilt at the same addresses, with authentication',
+  { tags: 'extended' },
+  () => defineTests({ auth: true }),
+);
+
+function defineTests({ address, auth }: { address?: string; auth: boolean }): void {
   let front: Awaited<ReturnType<typeof startS3FaultProxy>>;
   let bucket: Bucket;
   let old: TestCluster;
@@ -169,16 +171,15 @@ describe.runIf(needs('s3'))(`a cluster that is rebuilt at ${layout}`, () => {
     expect(await json(old, 'status')).toMatchObject({ stateBackup: { state: 'current', error: null } });
   });
 
-  sampledTest(
-    'a command succeeds while the bucket hangs, and backup state uploads its change afterward',
-    async () => {
-      front.fault = 'hang';
-      expectExit(await issue(old, 'late'), 0, 'backup state');
-      front.fault = 'none';
-      await old.must(['backup', 'state']);
-      expect(await json(old, 'status')).toMatchObject({ stateBackup: { state: 'current', error: null } });
-    },
-  );
+  test('a command succeeds while the bucket hangs, and backup state uploads its change afterward', {
+    tags: 'extended',
+  }, async () => {
+    front.fault = 'hang';
+    expectExit(await issue(old, 'late'), 0, 'backup state');
+    front.fault = 'none';
+    await old.must(['backup', 'state']);
+    expect(await json(old, 'status')).toMatchObject({ stateBackup: { state: 'current', error: null } });
+  });
 
   test('state import s3:latest refuses an old backup copied to a newer name, and suggests the newest intact backup', async () => {
     const real = await stateBackups();
@@ -237,29 +238,28 @@ describe.runIf(needs('s3'))(`a cluster that is rebuilt at ${layout}`, () => {
     await bucket.delete(planted);
   });
 
-  sampledTest(
-    'after the backup encryption key is rotated, status lists the agents that lack it, and the previous key opens no new backup',
-    async () => {
-      const unconfigured = async () =>
-        ((await json(old, 'status')).uploads as { unconfigured: string[] }).unconfigured;
-      expect(await unconfigured()).toEqual([]);
-      const rotated = join(safe, 'rotated');
-      await old.must(['backup', 'init', '--rotate', '--recovery-file', rotated]);
-      const previous = join(safe, 'previous');
-      renameSync(recoveryFile, previous);
-      renameSync(rotated, recoveryFile);
-      expect(await unconfigured()).toHaveLength(old.nodes.length);
-      await old.must(['snapshot', 'upload']);
-      expectExit(await old.coordinator(['backup', 'verify', ...keys]), 3, 'apply -f');
-      await old.must(['apply', '-f', old.topologyFile]);
-      expect(await unconfigured()).toEqual([]);
-      expectExit(
-        await old.coordinator(['backup', 'verify', '--recovery-file', previous]),
-        7,
-        'state import s3:2',
-      );
-    },
-  );
+  test('after the backup encryption key is rotated, status lists the agents that lack it, and the previous key opens no new backup', {
+    tags: 'extended',
+  }, async () => {
+    const unconfigured = async () =>
+      ((await json(old, 'status')).uploads as { unconfigured: string[] }).unconfigured;
+    expect(await unconfigured()).toEqual([]);
+    const rotated = join(safe, 'rotated');
+    await old.must(['backup', 'init', '--rotate', '--recovery-file', rotated]);
+    const previous = join(safe, 'previous');
+    renameSync(recoveryFile, previous);
+    renameSync(rotated, recoveryFile);
+    expect(await unconfigured()).toHaveLength(old.nodes.length);
+    await old.must(['snapshot', 'upload']);
+    expectExit(await old.coordinator(['backup', 'verify', ...keys]), 3, 'apply -f');
+    await old.must(['apply', '-f', old.topologyFile]);
+    expect(await unconfigured()).toEqual([]);
+    expectExit(
+      await old.coordinator(['backup', 'verify', '--recovery-file', previous]),
+      7,
+      'state import s3:2',
+    );
+  });
 
   test('a new snapshot is uploaded after a restore and after its undo, and s3:latest is refused until that upload succeeds', async () => {
     const good = join(safe, 'good.db');
@@ -309,6 +309,7 @@ describe.runIf(needs('s3'))(`a cluster that is rebuilt at ${layout}`, () => {
     for (const name of readdirSync(old.dir)) rmSync(join(old.dir, name), { recursive: true });
 
     const fresh = address === undefined ? old : await testCluster({ address, nodes: 1 });
+    onTestFinished(() => fresh.killEverything());
     for (const node of fresh.nodes) {
       mkdirSync(node.dir, { recursive: true });
       node.configure({});
@@ -376,4 +377,4 @@ describe.runIf(needs('s3'))(`a cluster that is rebuilt at ${layout}`, () => {
     const newest = (await listSnapshots(bucket, 'test')).find(({ complete }) => complete)!;
     expect(await readSnapshotDescription(bucket, 'test', newest.name)).toMatchObject({ clusterId });
   });
-});
+}

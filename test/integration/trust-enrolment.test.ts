@@ -33,9 +33,6 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { testSampler } from '../support/test-sampler.js';
-
-const sampledTest = testSampler(3);
 
 const commands = await loadOfflineCommands();
 
@@ -130,21 +127,21 @@ describe('a join token', () => {
     await expectEnrolled();
   });
 
-  sampledTest('for another node is refused', async () => {
+  it('for another node is refused', { tags: 'extended' }, async () => {
     await tokenFor(node.name);
     await node.installJoinToken(await tokenFor(other.name));
     await node.startAgent();
     await expectRefused(/requested node etcd\d, but the token is for etcd\d/);
   });
 
-  sampledTest('that was superseded by a newer one is refused', async () => {
+  it('that was superseded by a newer one is refused', { tags: 'extended' }, async () => {
     await node.installJoinToken(await tokenFor(node.name));
     await tokenFor(node.name);
     await node.startAgent();
     await expectRefused(/does not match the token on this host/);
   });
 
-  sampledTest('from another coordinator with the same cluster name is refused', async () => {
+  it('from another coordinator with the same cluster name is refused', { tags: 'extended' }, async () => {
     await tokenFor(node.name);
     const elsewhere = join(cluster.dir, 'elsewhere');
     await cluster.must(['init', '-f', cluster.topologyFile], { stateDir: elsewhere });
@@ -155,23 +152,22 @@ describe('a join token', () => {
     await expectRefused(/does not match the (token on this host|CA pinned in the token)/);
   });
 
-  sampledTest(
-    'that has expired is refused by etcd-agent enrol, and by the coordinator if it expired after being installed on the host',
-    async () => {
-      const text = (await cluster.must(['token', node.name, '--ttl', '6s'])).stdout.trim();
-      await node.installJoinToken(text);
-      await node.startAgent();
-      await sleep(Math.max(0, Date.parse(read(text).expiresAt) - Date.now()) + 50);
-      const late = await node.agentCommand(['enrol', '--token-file', '-'], { stdin: text });
-      expect(late.code, describeOutcome(late)).toBe(1);
-      expect(late.stderr).toMatch(/^etcd-agent: the join token in standard input expired at 20\S+Z$/m);
-      expect(late.stderr).toContain(`next: coordinator token ${node.name}`);
-      const { outcome, message, next } = await check(node.name);
-      expect(outcome.code, describeOutcome(outcome)).toBe(7);
-      expect(message).toMatch(/^the join token for etcd\d expired at 20\S+Z$/);
-      expect(next).toBe(tokenAdvice());
-    },
-  );
+  it('that has expired is refused by etcd-agent enrol, and by the coordinator if it expired after being installed on the host', {
+    tags: 'extended',
+  }, async () => {
+    const text = (await cluster.must(['token', node.name, '--ttl', '6s'])).stdout.trim();
+    await node.installJoinToken(text);
+    await node.startAgent();
+    await sleep(Math.max(0, Date.parse(read(text).expiresAt) - Date.now()) + 50);
+    const late = await node.agentCommand(['enrol', '--token-file', '-'], { stdin: text });
+    expect(late.code, describeOutcome(late)).toBe(1);
+    expect(late.stderr).toMatch(/^etcd-agent: the join token in standard input expired at 20\S+Z$/m);
+    expect(late.stderr).toContain(`next: coordinator token ${node.name}`);
+    const { outcome, message, next } = await check(node.name);
+    expect(outcome.code, describeOutcome(outcome)).toBe(7);
+    expect(message).toMatch(/^the join token for etcd\d expired at 20\S+Z$/);
+    expect(next).toBe(tokenAdvice());
+  });
 
   it('works only once: a second host with a copy is refused', async () => {
     const text = await tokenFor(node.name);
@@ -190,50 +186,51 @@ describe('a join token', () => {
     expect(existsSync(join(node.stateDir, 'identity.json'))).toBe(false);
   });
 
-  sampledTest(
-    "that a thief uses first is bound to the thief's key, so the real agent is refused and the audit log records it",
-    async () => {
-      const text = await tokenFor(node.name);
-      const token = read(text);
-      const { request, publicKeySha256 } = await requestOf(node.name);
-      // The thief knows the secret and gets its CSR signed, but disconnects before receiving the certificate.
-      const server = await listenRaw(
-        node.ports.agent,
-        subprotocols.enrolment,
-        await selfSignedIdentity(),
-        (channel) => {
-          channel.onFrame((frame) => {
-            const { id, method } = JSON.parse(frame) as { id: number; method: string };
-            if (method !== 'enrolment.prove') return channel.close(1000, '');
-            const key = enrolmentKey(token.secret, channel.exportKey(tlsExporterLabel, tlsExporterBytes));
-            const result = { request, proof: agentProof(key, token, publicKeySha256) };
-            channel.send(JSON.stringify({ jsonrpc: '2.0', id, result }));
-          });
-        },
-      );
-      const first = await cluster.coordinator(['check']);
-      expect(first.code, describeOutcome(first)).not.toBe(0);
-      await server.close();
-      await node.installJoinToken(text);
-      await node.startAgent();
-      const { outcome, message, next } = await check(node.name);
-      expect(outcome.code, describeOutcome(outcome)).toBe(7);
-      expect(message).toBe(`${node.name} was not enrolled: the token was already used with a different key`);
-      expect(next).toBe(tokenAdvice());
-      expect(audit()).toContainEqual(
-        expect.objectContaining({
-          action: 'enrol',
-          outcome: 'refused',
-          detail: expect.objectContaining({ why: expect.stringContaining('different key') }),
-        }),
-      );
-      // A new token fixes it.
-      await node.installJoinToken(await tokenFor(node.name));
-      await expectEnrolled();
-    },
-  );
+  it("that a thief uses first is bound to the thief's key, so the real agent is refused and the audit log records it", {
+    tags: 'extended',
+  }, async () => {
+    const text = await tokenFor(node.name);
+    const token = read(text);
+    const { request, publicKeySha256 } = await requestOf(node.name);
+    // The thief knows the secret and gets its CSR signed, but disconnects before receiving the certificate.
+    const server = await listenRaw(
+      node.ports.agent,
+      subprotocols.enrolment,
+      await selfSignedIdentity(),
+      (channel) => {
+        channel.onFrame((frame) => {
+          const { id, method } = JSON.parse(frame) as { id: number; method: string };
+          if (method !== 'enrolment.prove') return channel.close(1000, '');
+          const key = enrolmentKey(token.secret, channel.exportKey(tlsExporterLabel, tlsExporterBytes));
+          const result = { request, proof: agentProof(key, token, publicKeySha256) };
+          channel.send(JSON.stringify({ jsonrpc: '2.0', id, result }));
+        });
+      },
+    );
+    const first = await cluster.coordinator(['check']);
+    expect(first.code, describeOutcome(first)).not.toBe(0);
+    await server.close();
+    await node.installJoinToken(text);
+    await node.startAgent();
+    const { outcome, message, next } = await check(node.name);
+    expect(outcome.code, describeOutcome(outcome)).toBe(7);
+    expect(message).toBe(`${node.name} was not enrolled: the token was already used with a different key`);
+    expect(next).toBe(tokenAdvice());
+    expect(audit()).toContainEqual(
+      expect.objectContaining({
+        action: 'enrol',
+        outcome: 'refused',
+        detail: expect.objectContaining({ why: expect.stringContaining('different key') }),
+      }),
+    );
+    // A new token fixes it.
+    await node.installJoinToken(await tokenFor(node.name));
+    await expectEnrolled();
+  });
 
-  sampledTest('that is truncated or altered is refused by the host and is not echoed', async () => {
+  it('that is truncated or altered is refused by the host and is not echoed', {
+    tags: 'extended',
+  }, async () => {
     const text = await tokenFor(node.name);
     for (const broken of [
       text.slice(0, -9),
@@ -274,13 +271,13 @@ describe('a man in the middle', () => {
     await expectEnrolled();
   }
 
-  sampledTest('with a self-issued certificate gets no CSR from the agent', async () => {
+  it('with a self-issued certificate gets no CSR from the agent', { tags: 'extended' }, async () => {
     const frames = await throughRelay(await selfSignedIdentity('coordinator'));
     await expectRefused(/the caller's certificate is not usable/);
     expect(frames.some((text) => text.includes('CERTIFICATE REQUEST'))).toBe(false);
   });
 
-  sampledTest('with the certificate of another agent in this cluster gets no CSR', async () => {
+  it('with the certificate of another agent in this cluster gets no CSR', { tags: 'extended' }, async () => {
     await other.installJoinToken(await tokenFor(other.name));
     await other.startAgent();
     expect((await check(other.name)).result).toBe('ok');

@@ -14,13 +14,13 @@ import {
 } from '../support/index.js';
 import { findProblem } from '../support/problems.js';
 import { releasedPrograms } from '../support/releases.js';
-import { rotatingVariant } from '../support/rotation.js';
+import { rotatingVersion } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { requestV2 } from '../worlds/loopback/etcd-access.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { installBinaries, UpgradeWorld } from '../worlds/loopback/upgrades.js';
 
-const [from, to] = rotatingVariant([
+const [from, to] = rotatingVersion([
   ['3.4.23', '3.5.30'],
   ['3.5.30', '3.6.18'],
   ['3.6.18', '3.7.5'],
@@ -171,70 +171,72 @@ describe.runIf(needs('etcd 3.5.37', 'etcd 3.6.18', 'release 9bfa68d'))(
   },
 );
 
-const [older, newer] = rotatingVariant([
+/** Each path has its own tests. */
+const paths = [
   ['3.5.37', '3.6.18'],
   ['3.5.16', '3.6.18'],
   ['3.6.18', '3.7.5'],
   ['3.3.25', '3.4.23'],
-] as const);
+] as const;
 
-describe.runIf(needs(`etcd ${older}`, `etcd ${newer}`, 'etcd 3.5.37'))(
-  `three members between etcd ${older} and ${newer}`,
-  () => {
-    const subject = new UpgradeWorld();
-    beforeAll(() => subject.start(older));
+for (const [older, newer] of paths)
+  describe.runIf(needs(`etcd ${older}`, `etcd ${newer}`, 'etcd 3.5.37'))(
+    `three members between etcd ${older} and ${newer}`,
+    () => {
+      const subject = new UpgradeWorld();
+      beforeAll(() => subject.start(older));
 
-    // This release stores a wrong member list after a repair, so it cannot be upgraded directly.
-    if (older === '3.5.16') {
-      test("a wrong member list stored in a member's database blocks the upgrade, even before a restarted agent has reported it", async () => {
-        await subject.select('3.6.18');
-        await subject.world.round(() => wipeDataDir(subject.node(2), 'killed'), {
-          repaired: [subject.node(2)],
+      // This release stores a wrong member list after a repair, so it cannot be upgraded directly.
+      if (older === '3.5.16') {
+        test("a wrong member list stored in a member's database blocks the upgrade, even before a restarted agent has reported it", async () => {
+          await subject.select('3.6.18');
+          await subject.world.round(() => wipeDataDir(subject.node(2), 'killed'), {
+            repaired: [subject.node(2)],
+          });
+          await subject.node(0).terminateAgent();
+          await subject.node(0).startAgent();
+          expectExit(await subject.upgrade('--dry-run'), 6, /etcd0: the member list .* is wrong/, '3.5.32');
         });
-        await subject.node(0).terminateAgent();
-        await subject.node(0).startAgent();
-        expectExit(await subject.upgrade('--dry-run'), 6, /etcd0: the member list .* is wrong/, '3.5.32');
-      });
 
-      test('upgrading to the advised 3.5 patch release corrects the stored member lists and unblocks the upgrade to 3.6', async () => {
-        await subject.select('3.5.37');
-        expectExit(await subject.upgrade('--yes'), 0);
-        await subject.select('3.6.18');
-        await waitFor(
-          'the corrected member lists',
-          async () => (await subject.upgrade('--dry-run')).code === 0,
-          150_000,
-          5_000,
-        );
-      });
-
-      return;
-    }
-
-    test('a half-finished upgrade is rolled back without an outage', async () => {
-      await subject.select(newer);
-      await subject.upgradeOnly(subject.node(0));
-      await subject.changeWithoutOutage(older);
-    });
-
-    test('the upgrade causes no outage', () => subject.changeWithoutOutage(newer));
-
-    if (newer === '3.7.5')
-      test('a half-finished downgrade is reversed without an outage', async () => {
-        await subject.select(older);
-        await subject.upgradeOnly(subject.node(0));
-        await subject.changeWithoutOutage(newer);
-      });
-
-    if (newer === '3.6.18')
-      test('a member that is wiped during a downgrade rejoins, and the downgrade finishes', async () => {
-        await subject.select('3.5.37');
-        await subject.upgradeOnly(subject.node(0));
-        await subject.world.round(() => wipeDataDir(subject.node(1), 'killed'), {
-          repaired: [subject.node(1)],
+        test('upgrading to the advised 3.5 patch release corrects the stored member lists and unblocks the upgrade to 3.6', async () => {
+          await subject.select('3.5.37');
+          expectExit(await subject.upgrade('--yes'), 0);
+          await subject.select('3.6.18');
+          await waitFor(
+            'the corrected member lists',
+            async () => (await subject.upgrade('--dry-run')).code === 0,
+            150_000,
+            5_000,
+          );
         });
-        expectExit(await subject.upgrade('--yes'), 0);
-        await subject.expectVersions('3.5.37', '3.5.37', '3.5.37');
+
+        return;
+      }
+
+      test('a half-finished upgrade is rolled back without an outage', async () => {
+        await subject.select(newer);
+        await subject.upgradeOnly(subject.node(0));
+        await subject.changeWithoutOutage(older);
       });
-  },
-);
+
+      test('the upgrade causes no outage', () => subject.changeWithoutOutage(newer));
+
+      if (newer === '3.7.5')
+        test('a half-finished downgrade is reversed without an outage', async () => {
+          await subject.select(older);
+          await subject.upgradeOnly(subject.node(0));
+          await subject.changeWithoutOutage(newer);
+        });
+
+      if (newer === '3.6.18')
+        test('a member that is wiped during a downgrade rejoins, and the downgrade finishes', async () => {
+          await subject.select('3.5.37');
+          await subject.upgradeOnly(subject.node(0));
+          await subject.world.round(() => wipeDataDir(subject.node(1), 'killed'), {
+            repaired: [subject.node(1)],
+          });
+          expectExit(await subject.upgrade('--yes'), 0);
+          await subject.expectVersions('3.5.37', '3.5.37', '3.5.37');
+        });
+    },
+  );

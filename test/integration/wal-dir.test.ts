@@ -25,8 +25,6 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { rotatingVariant } from '../support/rotation.js';
-import { testSampler } from '../support/test-sampler.js';
 import { needs } from '../tools/needs.js';
 import {
   eventLines,
@@ -36,8 +34,6 @@ import {
 } from '../worlds/loopback/agent-record.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
-
-const sampledTest = testSampler(6);
 
 const confirmed = ['--yes', '--confirm', 'test'];
 const disks = new Map<string, SmallDisk>();
@@ -133,60 +129,51 @@ describe.runIf(needs('root'))('walDir', () => {
     expect(walDirOn(etcd2)).toBe(join(path, 'a'));
   });
 
-  // An odd stride covers both etcd versions, which undo a restore differently.
-  if (rotatingVariant([true, false, false])) {
-    test('restore creates new WALs on the WAL disks, and undo brings back the old data', async () => {
-      const file = join(cluster.dir, 'saved.db');
-      await etcdctl(cluster, etcd0, ['put', 'key', 'saved']);
-      await etcdctl(cluster, etcd0, ['snapshot', 'save', file]);
-      await etcdctl(cluster, etcd0, ['put', 'key', 'later']);
-      const homes = members.map(homeOf);
-      const walDirs = members.map(walDirOn);
-      await expectExit(0, 'restore', file, ...confirmed);
-      expect(await valueOfKey()).toBe('saved');
-      expect(members.map(walDirOn)).toEqual(walDirs);
-      for (const node of members) expect(homes).not.toContain(homeOf(node));
-      await expectExit(0, 'restore', 'undo', ...confirmed);
-      expect(await valueOfKey()).toBe('later');
-      expect(members.map(walDirOn)).toEqual(walDirs);
-      // Newer versions restore a snapshot of the old data instead, in order to raise the revision.
-      if (cluster.binaries.version === '3.4.23') expect(members.map(homeOf)).toEqual(homes);
-      await world.waitUntilHealthy(60_000, members);
-    });
-  }
+  test('restore creates new WALs on the WAL disks, and undo brings back the old data', async () => {
+    const file = join(cluster.dir, 'saved.db');
+    await etcdctl(cluster, etcd0, ['put', 'key', 'saved']);
+    await etcdctl(cluster, etcd0, ['snapshot', 'save', file]);
+    await etcdctl(cluster, etcd0, ['put', 'key', 'later']);
+    const homes = members.map(homeOf);
+    const walDirs = members.map(walDirOn);
+    await expectExit(0, 'restore', file, ...confirmed);
+    expect(await valueOfKey()).toBe('saved');
+    expect(members.map(walDirOn)).toEqual(walDirs);
+    for (const node of members) expect(homes).not.toContain(homeOf(node));
+    await expectExit(0, 'restore', 'undo', ...confirmed);
+    expect(await valueOfKey()).toBe('later');
+    expect(members.map(walDirOn)).toEqual(walDirs);
+    // Newer versions restore a snapshot of the old data instead, in order to raise the revision.
+    if (cluster.binaries.version === '3.4.23') expect(members.map(homeOf)).toEqual(homes);
+    await world.waitUntilHealthy(60_000, members);
+  });
 
-  sampledTest(
-    'apply refuses a walDir that is not mounted or that holds another WAL, and changes nothing',
-    async () => {
-      const stored = storedTopology();
-      const pids = cluster.etcdPids();
-      const foreign = join(diskOf(etcd0), 'foreign');
-      mkdirSync(foreign);
-      writeFileSync(join(foreign, '0000000000000000-0000000000000000.wal'), '');
-      for (const walDir of [join(etcd0.dir, 'unmounted'), foreign]) await apply(6, { etcd0: walDir });
-      expect([storedTopology(), cluster.etcdPids()]).toEqual([stored, pids]);
-      expect(existsSync(join(etcd0.dir, 'unmounted'))).toBe(false);
-    },
-  );
+  test('apply refuses a walDir that is not mounted or that holds another WAL, and changes nothing', async () => {
+    const stored = storedTopology();
+    const pids = cluster.etcdPids();
+    const foreign = join(diskOf(etcd0), 'foreign');
+    mkdirSync(foreign);
+    writeFileSync(join(foreign, '0000000000000000-0000000000000000.wal'), '');
+    for (const walDir of [join(etcd0.dir, 'unmounted'), foreign]) await apply(6, { etcd0: walDir });
+    expect([storedTopology(), cluster.etcdPids()]).toEqual([stored, pids]);
+    expect(existsSync(join(etcd0.dir, 'unmounted'))).toBe(false);
+  });
 
-  sampledTest(
-    'apply moves a WAL to another directory, into the data directory and out of it without replacing members',
-    async () => {
-      const ids = await Promise.all(members.map((node) => world.memberId(node)));
-      const old = [homeOf(etcd0), homeOf(etcd1)];
-      const walDir = join(diskOf(etcd0), 'b');
-      await world.roundWithoutOutage(() => apply(0, { etcd0: walDir, etcd1: undefined }), { of: members });
-      expect([walDirOn(etcd0), homeOf(etcd1)]).toEqual([walDir, join(etcd1.dataDir, 'member')]);
-      expect(old.filter(existsSync)).toEqual([]);
-      expect(await Promise.all(members.map((node) => world.memberId(node)))).toEqual(ids);
+  test('apply moves a WAL to another directory, into the data directory and out of it without replacing members', async () => {
+    const ids = await Promise.all(members.map((node) => world.memberId(node)));
+    const old = [homeOf(etcd0), homeOf(etcd1)];
+    const walDir = join(diskOf(etcd0), 'b');
+    await world.roundWithoutOutage(() => apply(0, { etcd0: walDir, etcd1: undefined }), { of: members });
+    expect([walDirOn(etcd0), homeOf(etcd1)]).toEqual([walDir, join(etcd1.dataDir, 'member')]);
+    expect(old.filter(existsSync)).toEqual([]);
+    expect(await Promise.all(members.map((node) => world.memberId(node)))).toEqual(ids);
 
-      await world.roundWithoutOutage(() => apply(0, { etcd1: diskOf(etcd1) }), { of: members });
-      expect(walDirOn(etcd1)).toBe(diskOf(etcd1));
-      await expectExit(0, 'status');
-    },
-  );
+    await world.roundWithoutOutage(() => apply(0, { etcd1: diskOf(etcd1) }), { of: members });
+    expect(walDirOn(etcd1)).toBe(diskOf(etcd1));
+    await expectExit(0, 'status');
+  });
 
-  sampledTest('recover rebuilds the cluster from one member with a separate WAL', async () => {
+  test('recover rebuilds the cluster from one member with a separate WAL', async () => {
     await etcdctl(cluster, etcd0, ['put', 'key', 'last']);
     await cluster.killEverything();
     rmSync(homeOf(etcd1), { recursive: true });
@@ -198,7 +185,7 @@ describe.runIf(needs('root'))('walDir', () => {
     for (const node of members) expect(walDirOn(node)).toContain(diskOf(node));
   });
 
-  sampledTest('a new node is refused until its WAL disk is mounted', async () => {
+  test('a new node is refused until its WAL disk is mounted', async () => {
     const topology = parse(storedTopology());
     topology.nodes.push(spareEntry);
     cluster.writeTopology(stringify(topology));
@@ -216,39 +203,36 @@ describe.runIf(needs('root'))('walDir', () => {
     expect(walDirOn(spare)).toBe(join(diskOf(spare), 'a'));
   });
 
-  sampledTest(
-    'a one-member cluster gets a new WAL from bootstrap --reset, and keeps its data when apply moves the WAL',
-    async () => {
-      const single = await testCluster({ nodes: 1 });
-      const node = single.nodes[0]!;
-      const setWalDir = (walDir: string) => {
-        const topology = parse(readFileSync(single.topologyFile, 'utf8'));
-        single.writeTopology(stringify({ ...topology, etcd: { ...topology.etcd, walDir } }));
-      };
-      mount(diskOf(node));
-      try {
-        setWalDir(diskOf(node));
-        await single.prepare();
-        await single.must(['bootstrap', '--yes']);
-        const first = homeOf(node);
-        // Only an unfinished bootstrap without a quorum can be reset.
-        await single.killEverything();
-        rmSync(join(first, 'wal'), { recursive: true });
-        await single.startAgents();
-        const unfinished = { ...single.record(), completedAt: undefined };
-        writeFileSync(join(single.stateDir, 'bootstrap.json'), JSON.stringify(unfinished));
-        await single.must(['bootstrap', '--reset', '--yes']);
-        expect(homeOf(node)).not.toBe(first);
-        await etcdctl(single, node, ['put', 'key', 'kept']);
-        setWalDir(join(diskOf(node), 'new'));
-        await single.must(['apply', '-f', single.topologyFile, '--yes']);
-        expect(walDirOn(node)).toBe(join(diskOf(node), 'new'));
-        expect(await etcdctl(single, node, ['get', 'key'])).toContain('kept');
-      } finally {
-        await single.killEverything();
-      }
-    },
-  );
+  test('a one-member cluster gets a new WAL from bootstrap --reset, and keeps its data when apply moves the WAL', async () => {
+    const single = await testCluster({ nodes: 1 });
+    const node = single.nodes[0]!;
+    const setWalDir = (walDir: string) => {
+      const topology = parse(readFileSync(single.topologyFile, 'utf8'));
+      single.writeTopology(stringify({ ...topology, etcd: { ...topology.etcd, walDir } }));
+    };
+    mount(diskOf(node));
+    try {
+      setWalDir(diskOf(node));
+      await single.prepare();
+      await single.must(['bootstrap', '--yes']);
+      const first = homeOf(node);
+      // Only an unfinished bootstrap without a quorum can be reset.
+      await single.killEverything();
+      rmSync(join(first, 'wal'), { recursive: true });
+      await single.startAgents();
+      const unfinished = { ...single.record(), completedAt: undefined };
+      writeFileSync(join(single.stateDir, 'bootstrap.json'), JSON.stringify(unfinished));
+      await single.must(['bootstrap', '--reset', '--yes']);
+      expect(homeOf(node)).not.toBe(first);
+      await etcdctl(single, node, ['put', 'key', 'kept']);
+      setWalDir(join(diskOf(node), 'new'));
+      await single.must(['apply', '-f', single.topologyFile, '--yes']);
+      expect(walDirOn(node)).toBe(join(diskOf(node), 'new'));
+      expect(await etcdctl(single, node, ['get', 'key'])).toContain('kept');
+    } finally {
+      await single.killEverything();
+    }
+  });
 });
 
 function diskOf(node: TestNode): string {

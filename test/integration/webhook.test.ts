@@ -7,14 +7,10 @@ import { json } from 'node:stream/consumers';
 import { beforeAll, expect, test } from 'vitest';
 import { type BotRequest, chatBotPaths, mockChatBotResponse } from '../support/chat-bots.js';
 import { describeOutcome, type TestNode, waitFor } from '../support/index.js';
-import { runsCase } from '../support/rotating-cases.js';
 import { listenOnFreePort, selfSignedCertificate, startConnectProxy } from '../support/s3-fault-proxy.js';
-import { testSampler } from '../support/test-sampler.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
 import { powerOff, suspendEtcd, wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
-
-const sampledTest = testSampler(6);
 
 interface Message {
   readonly key: string;
@@ -169,30 +165,27 @@ test('a wiped member is repaired while the webhook receiver hangs, and the notif
   expect(receiver.messages.splice(0)).toEqual([message]);
 });
 
-sampledTest(
-  'imitations of DingTalk, Feishu and WeCom accept the test message, and a rejection inside HTTP 200 is a failure',
-  async () => {
-    const use = (path: string, secret: string) => {
-      writeFileSync(file('urlFile'), url(path));
-      writeFileSync(file('authorizationFile'), secret);
-      return apply(withWebhook(world.cluster.dir));
-    };
-    await use(bots.paths.DingTalk, `${bots.secret}-old`);
-    const problem = { message: expect.stringContaining('310000: sign not match') };
-    expect((await run(['webhook', 'test'], 1)).agents).toMatchObject(
-      nodes().map(() => ({ delivered: false, problem })),
+test('imitations of DingTalk, Feishu and WeCom accept the test message, and a rejection inside HTTP 200 is a failure', async () => {
+  const use = (path: string, secret: string) => {
+    writeFileSync(file('urlFile'), url(path));
+    writeFileSync(file('authorizationFile'), secret);
+    return apply(withWebhook(world.cluster.dir));
+  };
+  await use(bots.paths.DingTalk, `${bots.secret}-old`);
+  const problem = { message: expect.stringContaining('310000: sign not match') };
+  expect((await run(['webhook', 'test'], 1)).agents).toMatchObject(
+    nodes().map(() => ({ delivered: false, problem })),
+  );
+  expect((await run(['status'])).webhook.failures).toMatchObject(nodes().map(() => problem));
+  for (const path of Object.values(bots.paths)) {
+    await use(path, bots.secret);
+    await run(['webhook', 'test']);
+    expect(bots.shown.splice(0)).toEqual(
+      nodes().map(() => expect.stringContaining('this is a test message')),
     );
-    expect((await run(['status'])).webhook.failures).toMatchObject(nodes().map(() => problem));
-    for (const path of Object.values(bots.paths)) {
-      await use(path, bots.secret);
-      await run(['webhook', 'test']);
-      expect(bots.shown.splice(0)).toEqual(
-        nodes().map(() => expect.stringContaining('this is a test message')),
-      );
-    }
-    writeFileSync(file('authorizationFile'), `Bearer ${marker}\n`);
-  },
-);
+  }
+  writeFileSync(file('authorizationFile'), `Bearer ${marker}\n`);
+});
 
 test('a wrong URL appears in status and events, and correcting it restarts no etcd', async () => {
   const pids = world.cluster.etcdPids();
@@ -212,68 +205,58 @@ test('a wrong URL appears in status and events, and correcting it restarts no et
   expect(world.cluster.etcdPids()).toEqual(pids);
 });
 
-sampledTest(
-  'a rolling restart sends no notification, even if a member is down for longer than the webhook delay',
-  async () => {
-    await run(['restart', '--yes']);
-    expect((await run(['status'])).webhook.firing).toEqual([]);
-    expect(receiver.messages).toEqual([]);
-  },
-);
+test('a rolling restart sends no notification, even if a member is down for longer than the webhook delay', async () => {
+  await run(['restart', '--yes']);
+  expect((await run(['status'])).webhook.firing).toEqual([]);
+  expect(receiver.messages).toEqual([]);
+});
 
-if (runsCase('webhookAgentRestart')) {
-  test('a lost quorum sends firing and resolved notifications with the same deduplication key, even across an agent restart', async () => {
-    const [first, second, third] = nodes();
-    // Their agents cannot restart the hung members, because they are not running.
-    await Promise.all([second.terminateAgent(), third.terminateAgent()]);
-    for (const node of [second, third]) await suspendEtcd(node);
-    await received('test/quorumLost', 'firing', first);
-    await first.terminateAgent();
-    for (const node of [second, third]) process.kill(node.etcdPid()!, 'SIGCONT');
-    await Promise.all(nodes().map((node) => node.startAgent()));
-    await waitFor('the end of the outage', () => statusesOf('test/quorumLost').includes('resolved'), waitMs);
-  });
-}
+test('a lost quorum sends firing and resolved notifications with the same deduplication key, even across an agent restart', async () => {
+  const [first, second, third] = nodes();
+  // Their agents cannot restart the hung members, because they are not running.
+  await Promise.all([second.terminateAgent(), third.terminateAgent()]);
+  for (const node of [second, third]) await suspendEtcd(node);
+  await received('test/quorumLost', 'firing', first);
+  await first.terminateAgent();
+  for (const node of [second, third]) process.kill(node.etcdPid()!, 'SIGCONT');
+  await Promise.all(nodes().map((node) => node.startAgent()));
+  await waitFor('the end of the outage', () => statusesOf('test/quorumLost').includes('resolved'), waitMs);
+});
 
-sampledTest(
-  'a dead host is reported once and resolved once, although both surviving agents see it',
-  async () => {
-    const [first, second, third] = nodes();
-    const key = `test/nodeUnreachable/${third.name}`;
-    await noOpenProblems();
-    const handled = watchDeliveries([first, second], key);
-    await powerOff(third);
-    await handled('firing');
-    await third.startAgent();
-    await handled('resolved');
-    // On a busy machine, the restarted agent can become unreachable again.
-    expect(statusesOf(key).join(' ')).toMatch(/^firing resolved( firing resolved)*( firing)?$/);
-  },
-);
+test('a dead host is reported once and resolved once, although both surviving agents see it', async () => {
+  const [first, second, third] = nodes();
+  const key = `test/nodeUnreachable/${third.name}`;
+  await noOpenProblems();
+  const handled = watchDeliveries([first, second], key);
+  await powerOff(third);
+  await handled('firing');
+  await third.startAgent();
+  await handled('resolved');
+  // On a busy machine, the restarted agent can become unreachable again.
+  expect(statusesOf(key).join(' ')).toMatch(/^firing resolved( firing resolved)*( firing)?$/);
+});
 
-if (runsCase('webhookSenderDies')) {
-  test('an outage that all agents see sends one message when it starts and one when it ends, even if the first sender dies', async () => {
-    const key = 'test/quorumLost';
-    await noOpenProblems();
-    await apply(
-      withWebhook(world.cluster.dir, { delay: '5s' }).replace('healing: {', 'healing: { mode: watch,'),
-    );
-    const [, ...stopped] = nodes();
-    const started = watchDeliveries(nodes(), key);
-    for (const node of stopped) await suspendEtcd(node);
-    await started('firing');
-    expect(receiver.messages).toMatchObject([{ key, status: 'firing' }]);
-    const sender = nodes().find(({ name }) => name === receiver.messages[0]!.reporter)!;
-    const ended = watchDeliveries(nodes(), key);
-    await waitFor('an empty queue', () => outboxOf(sender).queue.length === 0, waitMs);
-    await sender.terminateAgent();
-    for (const node of stopped) process.kill(node.etcdPid()!, 'SIGCONT');
-    await waitFor('the end of the outage', () => statusesOf(key).includes('resolved'), waitMs);
-    await sender.startAgent();
-    await ended('resolved');
-    expect(statusesOf(key)).toEqual(['firing', 'resolved']);
-  });
-}
+test('an outage that all agents see sends one message when it starts and one when it ends, even if the first sender dies', async () => {
+  const key = 'test/quorumLost';
+  await noOpenProblems();
+  await apply(
+    withWebhook(world.cluster.dir, { delay: '5s' }).replace('healing: {', 'healing: { mode: watch,'),
+  );
+  const [, ...stopped] = nodes();
+  const started = watchDeliveries(nodes(), key);
+  for (const node of stopped) await suspendEtcd(node);
+  await started('firing');
+  expect(receiver.messages).toMatchObject([{ key, status: 'firing' }]);
+  const sender = nodes().find(({ name }) => name === receiver.messages[0]!.reporter)!;
+  const ended = watchDeliveries(nodes(), key);
+  await waitFor('an empty queue', () => outboxOf(sender).queue.length === 0, waitMs);
+  await sender.terminateAgent();
+  for (const node of stopped) process.kill(node.etcdPid()!, 'SIGCONT');
+  await waitFor('the end of the outage', () => statusesOf(key).includes('resolved'), waitMs);
+  await sender.startAgent();
+  await ended('resolved');
+  expect(statusesOf(key)).toEqual(['firing', 'resolved']);
+});
 
 test('webhook secrets are stored only in a private file on each agent, which is deleted when the webhook leaves the topology', async () => {
   await world.waitUntilHealthy(waitMs);

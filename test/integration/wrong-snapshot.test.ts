@@ -2,7 +2,6 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import { rotatingEtcdVersion } from '../support/etcd-binaries.js';
 import { expectExit } from '../support/expectations.js';
-import { rotatingVariant } from '../support/rotation.js';
 import type { TestCluster } from '../support/test-cluster.js';
 import { waitFor } from '../support/wait.js';
 import { needs } from '../tools/needs.js';
@@ -103,10 +102,8 @@ describe.runIf(needs('s3'))('a snapshot of a member with a flipped bit, with aut
     expect(await valuesWithPrefix(cluster, '/key')).toEqual([value]);
   });
 
-  if (rotatingVariant([false, false, false, true])) {
-    test('can still be restored by name, with a warning', async () => {
-      expectExit(await restore(`etcd0:${wrong.name}`), 0, 'has wrong data');
-      expect(await valuesWithPrefix(cluster, '/key')).toEqual(['The-correct-value']);
-    });
-  }
+  test('can still be restored by name, with a warning', async () => {
+    expectExit(await restore(`etcd0:${wrong.name}`), 0, 'has wrong data');
+    expect(await valuesWithPrefix(cluster, '/key')).toEqual(['The-correct-value']);
+  });
 });

@@ -2,9 +2,19 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repoRoot } from '../support/programs.js';
+import { allJobs, type TestJob } from './plan.js';
+import type { ResultStore } from './result-store.js';
+
+/** @returns a sentence for each command that never succeeded, or none if `jobs` are only the gate or a shard */
+export async function checkCommandCoverage(jobs: readonly TestJob[], store: ResultStore): Promise<string[]> {
+  if (jobs.length < allJobs.length) return [];
+  const untested = await readUntestedCommands(jobs.map((job) => store.pathOf(job, 'commands')));
+  console.log(`commands that never succeeded: ${untested.length}`);
+  return untested.map((name) => `coordinator ${name} succeeded in no job`);
+}
 
 /** @param logs files with one JSON array of arguments per line */
-export async function readUntestedCommands(logs: readonly string[]): Promise<string[]> {
+async function readUntestedCommands(logs: readonly string[]): Promise<string[]> {
   const { commandHandlers } = await import(join(repoRoot, 'coordinator/dist/cli/program/handlers.js'));
   const lines = logs.filter(existsSync).flatMap((log) => readFileSync(log, 'utf8').trim().split('\n'));
   const runs = lines.map((line) => JSON.parse(line) as string[]);

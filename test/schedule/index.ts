@@ -2,10 +2,10 @@
 import { relative } from 'node:path';
 import { repoRoot } from '../support/programs.js';
 import { commandOf, type SchedulerOptions } from './options.js';
-import { allJobs, isInGate, jobConcurrency, jobsOfShard, shards, type TestJob } from './plan.js';
+import { allJobs, gateJobs, isInGate, jobConcurrency, jobsOfShard, shards, type TestJob } from './plan.js';
 import type { ResultStore } from './result-store.js';
 
-export { checkClaimCoverage } from './coverage.js';
+export { checkCommandCoverage } from './commands.js';
 export { commandOf, parseOptions } from './options.js';
 export { runJobs } from './queue.js';
 export { describeReusedResults, ResultStore, readPreviousRotation } from './result-store.js';
@@ -14,7 +14,7 @@ export { installTools } from './tools.js';
 
 /** Like Vitest, treats an argument as a filter that selects the files whose paths contain it. */
 export function selectJobs({ shard, gate, vitestArgs }: SchedulerOptions): readonly TestJob[] {
-  if (gate) return allJobs.filter(isInGate);
+  if (gate) return gateJobs;
   if (shard !== undefined) return jobsOfShard(shard);
   if (vitestArgs.length === 0) return allJobs;
   return allJobs.filter(({ id }) => vitestArgs.some((arg) => id.includes(arg.replace(/^\.\//, ''))));
@@ -44,7 +44,7 @@ export function describeRun(
 export function printJobs(jobs: readonly TestJob[], rotation: number): void {
   console.log('SHARD  SECONDS  GATE  JOB');
   for (let shard = 1; shard <= shards; shard += 1)
-    for (const job of jobsOfShard(shard).filter((each) => jobs.includes(each)))
+    for (const job of jobsOfShard(shard).flatMap(({ id }) => jobs.filter((each) => each.id === id)))
       console.log(
         `${String(shard).padEnd(5)}  ${String(job.seconds).padStart(7)}  ${isInGate(job) ? 'yes ' : 'no  '}  ${job.id}`,
       );

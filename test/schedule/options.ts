@@ -6,7 +6,7 @@ export interface SchedulerOptions {
   /** From 1. Undefined selects every shard. */
   readonly shard: number | undefined;
   readonly rotation: number;
-  /** Selects the gate's jobs. */
+  /** Selects the gate's jobs, without their extended tests. */
   readonly gate: boolean;
   /** Runs only the selected jobs that have not passed in this rotation. */
   readonly continues: boolean;
@@ -19,7 +19,7 @@ const flags = ['--gate', '--continue', '--list'];
 
 /**
  * @param readCommit returns the hash that the value `auto` is derived from
- * @param previousRotation the default with `--continue`, so that a failed job is rerun in the variant that failed
+ * @param previousRotation the default with `--continue`, so that a failed job is rerun with the versions that failed
  * @throws if a value is out of range, or if the options contradict each other
  */
 export function parseOptions(
@@ -55,7 +55,7 @@ export function parseOptions(
   return { shard, rotation, gate, continues, list: args.includes('--list'), vitestArgs };
 }
 
-/** Returns the command that selects the same jobs and variants, also on a later commit. */
+/** Returns the command that selects the same jobs and rotation, also on a later commit. */
 export function commandOf({ shard, gate, rotation }: SchedulerOptions): string {
   return [
     'npm run test:all --',

@@ -1,7 +1,8 @@
 /** Divides the jobs into shards, and decides which job starts next. */
 import { labSlots } from '../hosts/lab/paths.js';
 import {
-  gateJobs,
+  extendedTag,
+  gateSeconds,
   gateSuites,
   type JobProject,
   jobSeconds,
@@ -23,6 +24,8 @@ export interface TestJob {
   readonly id: string;
   readonly project: JobProject | TestSuite;
   readonly seconds: number;
+  /** The job omits the tests that have this Vitest tag. */
+  readonly excludedTag?: string;
 }
 
 /** Longest first. The gate's jobs follow the others, which are more likely to fail, and the timed jobs come last. */
@@ -36,8 +39,14 @@ export const allJobs: readonly TestJob[] = [
     b.seconds - a.seconds,
 );
 
+/** Longest first. */
+export const gateJobs: readonly TestJob[] = allJobs
+  .filter(isInGate)
+  .map((job) => ({ ...job, seconds: gateSeconds[job.id] ?? job.seconds, excludedTag: extendedTag }))
+  .sort((a, b) => b.seconds - a.seconds);
+
 export function isInGate({ id }: TestJob): boolean {
-  return gateSuites.includes(id) || gateJobs.includes(id);
+  return gateSuites.includes(id) || id in gateSeconds;
 }
 
 export function isSuite({ id, project }: TestJob): boolean {

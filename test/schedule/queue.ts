@@ -8,10 +8,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { setup as removeAbandonedLabs } from '../hosts/lab/leftovers.js';
 import { firstPort, portsPerWorker } from '../support/ports.js';
 import { repoRoot } from '../support/programs.js';
-import type { TestResult } from './claims.js';
 import { CpuIdleMeter, idleSampleMs } from './idle-meter.js';
 import { isHostJob, isSuite, nextJob, type TestJob } from './plan.js';
-import type { ResultStore } from './result-store.js';
+import type { ResultStore, TestResult } from './result-store.js';
 
 /** Jobs that only compute yield the CPU to those that have timeouts. */
 const computeNiceness = 10;
@@ -131,6 +130,7 @@ function start(job: TestJob, running: readonly RunningJob[], options: QueueOptio
 function nodeArgsOf(job: TestJob, { store, vitestArgs }: QueueOptions): string[] {
   if (job.project === 'lint') return [join(repoRoot, 'scripts/lint.mjs')];
   const selection = ['--project', job.project, ...(isSuite(job) ? [] : [job.id])];
+  if (job.excludedTag !== undefined) selection.push(`--tagsFilter=!${job.excludedTag}`);
   return [join(repoRoot, 'node_modules/vitest/vitest.mjs'), ...vitestArgs(store.nameOf(job), selection)];
 }
 

@@ -6,7 +6,6 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync 
 import { basename, dirname, join } from 'node:path';
 import { repoRoot } from '../support/programs.js';
 import { testRotationCount } from '../support/rotation.js';
-import type { TestResult } from './claims.js';
 import type { TestJob } from './plan.js';
 import type { TestedSource } from './source.js';
 
@@ -14,10 +13,18 @@ const defaultRoot = join(repoRoot, '.cache', 'vitest');
 const previousRotationFile = 'previous-rotation';
 
 /** Variables that replace a rotation's choices. A pass with other values does not count. */
-const overrideVariables = /^ETCD_AGENT_TEST_(ETCD|DEBIAN|CASES|SEEDS?|ARCHIVE_SEEDS|ROUNDS|SLOW|TARGETS)=/;
+const overrideVariables = /^ETCD_AGENT_TEST_(ETCD|DEBIAN|SEEDS?|ARCHIVE_SEEDS|ROUNDS|SLOW|TARGETS)=/;
+
+export interface TestResult {
+  readonly file: string;
+  /** `excluded` means that the run's tag filter omitted the test. */
+  readonly status: 'passed' | 'failed' | 'skipped' | 'excluded';
+}
 
 interface RecordedPass extends TestedSource {
   readonly overrides: string;
+  /** False if tests were excluded, so that the pass counts only for the gate. */
+  readonly isComplete: boolean;
 }
 
 /** The results of one rotation. */
@@ -52,8 +59,12 @@ export class ResultStore {
 
   /** A job with a skipped test has not passed. */
   record(job: TestJob, exitCode: number, tests: readonly TestResult[]): void {
-    if (exitCode !== 0 || tests.some(({ status }) => status !== 'passed')) return;
-    const pass: RecordedPass = { ...this.source, overrides: this.overrides.join(' ') };
+    if (exitCode !== 0 || tests.some(isUnsuccessful)) return;
+    const pass: RecordedPass = {
+      ...this.source,
+      overrides: this.overrides.join(' '),
+      isComplete: tests.every(({ status }) => status === 'passed'),
+    };
     writeFileSync(this.pathOf(job, 'passed'), JSON.stringify(pass));
   }
 
@@ -62,9 +73,7 @@ export class ResultStore {
    * @param tests the results of a failed run outside the queue; a failed hook leaves its tests skipped
    */
   discardFailed(jobs: readonly TestJob[], tests: readonly TestResult[]): void {
-    const failed = jobs.filter(({ id }) =>
-      tests.some(({ file, status }) => file === id && status !== 'passed'),
-    );
+    const failed = jobs.filter(({ id }) => tests.some((test) => test.file === id && isUnsuccessful(test)));
     for (let rotation = 0; rotation < testRotationCount; rotation += 1) {
       const store = new ResultStore(rotation, this.source, dirname(this.directory));
       for (const job of failed) rmSync(store.pathOf(job, 'passed'), { force: true });
@@ -75,6 +84,7 @@ export class ResultStore {
   passOf(job: TestJob): TestedSource | undefined {
     const pass = readJson<RecordedPass>(this.pathOf(job, 'passed'));
     if (pass?.overrides !== this.overrides.join(' ')) return undefined;
+    if (!pass.isComplete && job.excludedTag === undefined) return undefined;
     const hasReport = job.project === 'lint' || readJson(this.pathOf(job, 'json')) !== undefined;
     return hasReport ? pass : undefined;
   }
@@ -105,6 +115,10 @@ export function describeReusedResults(jobs: readonly TestJob[], store: ResultSto
     `results from ${origin} (${ids.length} of ${jobs.length} jobs):`,
     ...ids.sort().map((id) => `  ${id}`),
   ]);
+}
+
+function isUnsuccessful({ status }: TestResult): boolean {
+  return status === 'failed' || status === 'skipped';
 }
 
 function describeOrigin(pass: TestedSource, current: TestedSource): string | undefined {

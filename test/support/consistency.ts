@@ -3,13 +3,16 @@ import { expect } from 'vitest';
 import type { EtcdVersion } from './etcd-binaries.js';
 import { expectExit } from './expectations.js';
 import { repoRoot, runProgram } from './programs.js';
-import { rotatingVariant, testRotation } from './rotation.js';
+import { testRotation } from './rotation.js';
 
 /** The first run compiles etcd's test packages. */
 export const consistencyMsMax = 1_200_000;
 
-export async function expectConsistentHistory(during: string, etcd: EtcdVersion): Promise<void> {
-  const traffic = rotatingVariant(['etcd', 'kubernetes']);
+export async function expectConsistentHistory(
+  during: string,
+  etcd: EtcdVersion,
+  traffic: 'etcd' | 'kubernetes',
+): Promise<void> {
   const options = ['--during', during, '--etcd', etcd, '--traffic', traffic, '--seed', String(testRotation)];
   const outcome = await runProgram(
     process.execPath,

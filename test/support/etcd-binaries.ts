@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repoRoot } from './programs.js';
-import { rotatingVariant } from './rotation.js';
+import { rotatingVersion } from './rotation.js';
 
 export interface EtcdBinaries {
   readonly version: string;
@@ -42,7 +42,7 @@ const alternates: Record<EtcdVersion, EtcdVersion> = {
 /** Selects the version of this rotation. A single version alternates with another minor version. */
 export function rotatingEtcdVersion(first: EtcdVersion, ...others: EtcdVersion[]): EtcdVersion {
   return requestedEtcdVersionOr(
-    rotatingVariant([first, ...(others.length > 0 ? others : [alternates[first]])]),
+    rotatingVersion([first, ...(others.length > 0 ? others : [alternates[first]])]),
   );
 }
 

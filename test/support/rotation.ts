@@ -1,21 +1,21 @@
 /**
- * A test that has several variants runs one of them, selected by the rotation. CI derives the rotation from the commit,
- * so successive commits cover every variant.
+ * A rotation selects versions, seeds and kill points, and never whether a test runs. CI derives it from the commit, so
+ * successive commits cover every choice.
  */
 
-/** The length of every variant list and every stride must divide this number. */
+/** The length of every version list and every stride must divide this number. */
 export const testRotationCount = 12;
 
 export const testRotation = Number(process.env.ETCD_AGENT_TEST_ROTATION ?? 0);
 
-/** Selects the variant of this rotation. Rotation 0 selects the first. */
-export function rotatingVariant<T>(variants: readonly T[]): T {
-  return rotatingSample(variants, variants.length)[0]!;
+/** Selects the version of this rotation. Rotation 0 selects the first. */
+export function rotatingVersion<T>(versions: readonly T[]): T {
+  return rotatingSample(versions, versions.length)[0]!;
 }
 
-/** Selects every `stride`-th case, at an offset that depends on the rotation. */
-export function rotatingSample<T>(cases: readonly T[], stride: number): readonly T[] {
+/** Selects every `stride`-th version, seed or kill point, at an offset that depends on the rotation. */
+export function rotatingSample<T>(choices: readonly T[], stride: number): readonly T[] {
   if (testRotationCount % stride !== 0)
-    throw new Error(`${stride} variants do not divide ${testRotationCount} rotations`);
-  return cases.filter((_, index) => index % stride === testRotation % stride);
+    throw new Error(`a stride of ${stride} does not divide ${testRotationCount} rotations`);
+  return choices.filter((_, index) => index % stride === testRotation % stride);
 }

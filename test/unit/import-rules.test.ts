@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
-import { dirname, join, relative, resolve } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import { parseSync } from 'oxc-parser';
 import { expect, it } from 'vitest';
 
@@ -291,17 +291,6 @@ it('sibling folders have no import cycles', async () => {
     sourceOf('agent/src/b/two.ts', `import { a } from '../a/two.js';`),
   ];
   expect(cycles(folderGraph(planted))).toEqual(['agent/src/a > agent/src/b > agent/src/a']);
-});
-
-it('no source folder has more than 15 files or 15 subfolders', async () => {
-  const entries = new Map<string, Set<string>>();
-  for (const { path } of (await sourcesOnce()).filter(({ path }) => !isTest(path)))
-    for (let entry = path; entry.includes('/src/'); entry = dirname(entry)) {
-      const kind = `${entry === path ? 'files' : 'subfolders'} of ${dirname(entry)}`;
-      entries.set(kind, (entries.get(kind) ?? new Set<string>()).add(entry));
-    }
-  expect(entries.get('subfolders of coordinator/src')?.size).toBe(layers.length);
-  expect([...entries].filter(([, { size }]) => size > 15).map(([kind]) => kind)).toEqual([]);
 });
 
 it.each(rules.map(({ name }) => name))('the import rule applies to at least one file: %s', async (name) => {

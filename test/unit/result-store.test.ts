@@ -2,10 +2,14 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { readClaims, type TestResult } from '../schedule/claims.js';
-import { checkClaimCoverage } from '../schedule/coverage.js';
+import { checkCommandCoverage } from '../schedule/commands.js';
 import { allJobs, type TestJob } from '../schedule/plan.js';
-import { describeReusedResults, ResultStore, readPreviousRotation } from '../schedule/result-store.js';
+import {
+  describeReusedResults,
+  ResultStore,
+  readPreviousRotation,
+  type TestResult,
+} from '../schedule/result-store.js';
 
 const boot: TestJob = { id: 'test/hosts/boot.test.ts', project: 'hosts', seconds: 1 };
 const grow: TestJob = { id: 'test/integration/grow.test.ts', project: 'integration', seconds: 1 };
@@ -15,7 +19,7 @@ let root: string;
 const open = ({ rotation = 3, commit = 'aaaaaaaa', isModified = false } = {}) =>
   new ResultStore(rotation, { commit, isModified }, root);
 const pending = (store = open()) => jobs.filter((job) => store.passOf(job) === undefined);
-const result = ({ id }: TestJob, status: TestResult['status']) => ({ file: id, title: 'a test', status });
+const result = ({ id }: TestJob, status: TestResult['status']) => ({ file: id, status });
 
 function run(job: TestJob, store = open(), code = 0, status: TestResult['status'] = 'passed') {
   store.begin([job]);
@@ -46,6 +50,13 @@ describe('a continued run', () => {
     ],
   ])('repeats only the job that %s', (_, arrange) => {
     arrange();
+    expect(pending()).toEqual([grow]);
+  });
+
+  it('counts a pass with excluded tests only for the gate', () => {
+    const inGate = { ...grow, excludedTag: 'extended' };
+    run(inGate, open(), 0, 'excluded');
+    expect(open().passOf(inGate)).toBeDefined();
     expect(pending()).toEqual([grow]);
   });
 
@@ -89,25 +100,11 @@ describe('a continued run', () => {
   });
 });
 
-describe('the claims of a run', () => {
-  const required = readClaims().filter(({ isRequired }) => isRequired);
-
-  beforeEach(() => {
-    vi.spyOn(console, 'log').mockImplementation(() => {});
-  });
-
-  it('some jobs must prove only their own claims', async () => {
-    const own = required.filter(({ file }) => file === boot.id);
-    const tests = own.map(({ quotation }) => ({ ...result(boot, 'passed'), title: quotation }));
-    expect(await checkClaimCoverage([boot], tests, open())).toEqual([]);
-    expect((await checkClaimCoverage([boot], [], open()))[0]).toContain(own[0]!.text);
-  });
-
-  it('all jobs must prove every claim and command, including those of the suites', async () => {
-    writeFileSync(open().pathOf(boot, 'commands'), '["status"]\n');
-    const gaps = await checkClaimCoverage(allJobs, [], open());
-    expect(gaps.filter((gap) => gap.includes('Its test did not pass'))).toHaveLength(required.length);
-    expect(gaps.join('\n')).toContain('coordinator defrag succeeded in no job');
-    expect(gaps.join('\n')).not.toContain('coordinator status succeeded in no job');
-  });
+it('only a run of all jobs must have run every command', async () => {
+  vi.spyOn(console, 'log').mockImplementation(() => {});
+  writeFileSync(open().pathOf(boot, 'commands'), '["status"]\n');
+  expect(await checkCommandCoverage([boot], open())).toEqual([]);
+  const gaps = await checkCommandCoverage(allJobs, open());
+  expect(gaps).toContain('coordinator defrag succeeded in no job');
+  expect(gaps).not.toContain('coordinator status succeeded in no job');
 });

@@ -2,8 +2,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { labSlots } from '../hosts/lab/paths.js';
-import { gateJobs } from '../jobs.js';
-import { isClaimProven, parseClaims, type TestResult } from '../schedule/claims.js';
+import { gateSeconds } from '../jobs.js';
 import { untestedCommands } from '../schedule/commands.js';
 import { selectJobs } from '../schedule/index.js';
 import { commandOf, parseOptions } from '../schedule/options.js';
@@ -30,7 +29,7 @@ describe('shards', () => {
     );
   });
 
-  it('every combination of shard and rotating test sample is selected by some commit hash', () => {
+  it('every combination of shard and rotation is selected by some commit hash', () => {
     const commits = Array.from({ length: 1000 }, (_, n) => createHash('sha1').update(`${n}`).digest('hex'));
     const selections = new Set(commits.map((commit) => JSON.stringify(selectionOfCommit(commit))));
     expect(selections.size).toBe(shards * testRotationCount);
@@ -68,23 +67,6 @@ describe('the job queue', () => {
 });
 
 describe('the coverage check', () => {
-  const page = (kind: string) => `\n## Repair\n| ${kind} | A member rejoins. | \`a.test.ts\` | rejoins |`;
-  const passed: TestResult = { file: 'a.test.ts', title: 'a wiped member rejoins', status: 'passed' };
-
-  it('requires safety claims and main paths, and rejects a mistyped kind', () => {
-    const kinds = ['data', 'outage', 'access', 'main', 'variant', 'other'];
-    expect(kinds.filter((kind) => parseClaims(page(kind))[0]!.isRequired)).toEqual(kinds.slice(0, 4));
-    expect(() => parseClaims(page('dta'))).toThrow('invalid row');
-  });
-
-  it('accepts a claim only if every test that it quotes passed in its own file', () => {
-    const claim = parseClaims(page('data'))[0]!;
-    expect(isClaimProven(claim, [passed])).toBe(true);
-    expect(isClaimProven(claim, [{ ...passed, file: 'b.test.ts' }])).toBe(false);
-    expect(isClaimProven(claim, [{ ...passed, title: 'another test' }])).toBe(false);
-    expect(isClaimProven(claim, [passed, { ...passed, status: 'skipped' }])).toBe(false);
-  });
-
   it('does not count a dry run, a help request or a subcommand as a test of a command', () => {
     const runs = [
       '--state defrag -o json restore undo --yes',
@@ -122,7 +104,15 @@ describe('the options of npm run test:all', () => {
 
   it.each([0, 5])('--gate selects the same jobs in rotation %i', (rotation) => {
     const ids = selectJobs(parse(`--gate --rotation ${rotation}`)).map(({ id }) => id);
-    expect(ids.sort()).toEqual(['lint', 'slow', ...gateJobs].sort());
+    expect(ids.sort()).toEqual(['lint', 'slow', ...Object.keys(gateSeconds)].sort());
+  });
+
+  it.each([
+    ['--gate', 'extended'],
+    ['--rotation 3', undefined],
+    ['--shard 1', undefined],
+  ])('only the gate excludes tests by their tag: %s', (line, tag) => {
+    expect(new Set(selectJobs(parse(line)).map(({ excludedTag }) => excludedTag))).toEqual(new Set([tag]));
   });
 
   it('other arguments are passed to Vitest', () => {

@@ -7,7 +7,7 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FileLock } from '@etcd-agent/platform';
-import { rotatingVariant } from '../../support/rotation.js';
+import { rotatingVersion } from '../../support/rotation.js';
 import { createCgroups } from './cgroups.js';
 import { type CommandOptions, type CommandOutput, mustRun, runCommand } from './commands.js';
 import { installDependents, startDependents } from './dependents.js';
@@ -66,7 +66,7 @@ export interface LabOptions {
 
 const releaseOfRun =
   (process.env.ETCD_AGENT_TEST_DEBIAN as DebianRelease | undefined) ??
-  rotatingVariant<DebianRelease>(['bookworm', 'trixie']);
+  rotatingVersion<DebianRelease>(['bookworm', 'trixie']);
 
 /** Boots the hosts. `prepare` is called on each before its first boot. */
 export async function openLab(

@@ -3,7 +3,6 @@
 import { copyFileSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type EtcdVersion, etcdBinaries } from '../../support/etcd-binaries.js';
-import { rotatingVariant } from '../../support/rotation.js';
 import { type CommandOutput, pollUntil, runCommand } from '../lab/commands.js';
 import type { LabHost } from '../lab/host.js';
 import type { Lab } from '../lab/lab.js';
@@ -27,16 +26,6 @@ export interface UnmanagedCluster {
 
 /** Builds the cluster on booted hosts, and resolves when every member is healthy. */
 export type ClusterLayout = (lab: Lab) => Promise<UnmanagedCluster>;
-
-/** The adoption tests have six slow cases, and each rotation runs one of them. */
-export const selectedSlowCase = rotatingVariant([
-  'caRotation',
-  'rsaKeys',
-  'hardenAndUpgrade',
-  'undoFromExport',
-  'revocation',
-  'separateWal',
-] as const);
 
 /** The directory on the test machine in which a layout creates its certificates. */
 export const pkiDir = join(runDir, 'foreign-pki');

@@ -7,16 +7,16 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { mustRun } from '../lab/commands.js';
 import type { LabHost } from '../lab/host.js';
+import type { Lab } from '../lab/lab.js';
 import { checkoutDir } from '../lab/paths.js';
 import {
-  type ClusterLayout,
   clientUrls,
   copyToHost,
   initialCluster,
   pkiDir,
   replaceEtcd,
-  selectedSlowCase,
   startCluster,
+  type UnmanagedCluster,
 } from './layout.js';
 
 /** Like CentOS's unit, it repeats three variables as flags, which etcd 3.4 would reject. */
@@ -40,8 +40,9 @@ WantedBy=multi-user.target
 /** The first two members are named after each other's hosts. */
 const memberName = ({ name }: LabHost) => ({ etcd0: 'etcd1', etcd1: 'etcd0' })[name as string] ?? name;
 
-export const runbookLayout: ClusterLayout = async (lab) => {
-  await createCertificates();
+/** The runbook's 4096-bit RSA keys are slow to generate, so the default is ECDSA. */
+export async function runbookLayout(lab: Lab, keys: 'rsa' | 'ecdsa' = 'ecdsa'): Promise<UnmanagedCluster> {
+  await createCertificates(keys);
   const tls = (prefix: string) => `${prefix}_CERT_FILE="/etc/etcd/etcd.pem"
 ${prefix}_KEY_FILE="/etc/etcd/etcd-key.pem"
 ${prefix}_CLIENT_CERT_AUTH="true"
@@ -88,14 +89,13 @@ ${tls('ETCD_PEER')}
   };
   await startCluster(lab, 'etcd', client);
   return { admin: client, application: client, dataDirs: ['/var/lib/etcd/default.etcd'] };
-};
+}
 
-/** The runbook's 4096-bit RSA keys are slow to generate, so most rotations use ECDSA. */
-async function createCertificates(): Promise<void> {
+async function createCertificates(keys: 'rsa' | 'ecdsa'): Promise<void> {
   mkdirSync(pkiDir, { recursive: true });
   for (const name of ['etcd-root-ca-csr.json', 'etcd-csr.json', 'etcd-gencert.json']) {
     const json = JSON.parse(readFileSync(join(checkoutDir, 'packages/pki/src/testdata', name), 'utf8'));
-    if ('key' in json && selectedSlowCase !== 'rsaKeys') json.key = { algo: 'ecdsa', size: 256 };
+    if ('key' in json && keys === 'ecdsa') json.key = { algo: 'ecdsa', size: 256 };
     writeFileSync(join(pkiDir, name), JSON.stringify(json));
   }
   const script = `cd "$0"; PATH=$1:$PATH

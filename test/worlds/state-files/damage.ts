@@ -5,7 +5,7 @@ import { expect } from 'vitest';
 import { expectExit, programPaths, runProgram } from '../../support/index.js';
 import { testRotation } from '../../support/rotation.js';
 
-/** Empties, truncates or alters the file. Three consecutive rotations give each file every kind of damage. */
+/** Empties, truncates or alters the file. The rotation is the seed that assigns a kind of damage to each file. */
 export function damageFile(directory: string, name: string): void {
   const path = join(directory, name);
   const bytes = existsSync(path) ? readFileSync(path) : Buffer.from('{"unknown":[1,2,3,4,5,6,7,8,9]}');

@@ -1,0 +1,3 @@
+import { patroniRestoreSuite } from './patroni-restore-suite.js';
+
+await patroniRestoreSuite('failsafe');

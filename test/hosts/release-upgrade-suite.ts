@@ -1,0 +1,149 @@
+/**
+ * Creates a cluster with the packages that the previous release builds, and replays the upgrade steps of CHANGELOG.md while
+ * an application writes. Two hosts use the .deb, and the third identifies as EL and uses the .rpm. The tests run in order.
+ */
+import { copyFileSync, cpSync, readdirSync, readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { etcdArchive } from '../support/etcd-archive.js';
+import { readTutorial } from '../support/tutorial.js';
+import { needs } from '../tools/needs.js';
+import { previousRelease } from '../worlds/incidents/table/older-agents.js';
+import { ClientApplication } from './lab/application.js';
+import { pollUntil, waitMsMax } from './lab/commands.js';
+import { treeHash } from './lab/data-dir.js';
+import { dnf, emulateEl8, publishRpms } from './lab/el8.js';
+import { distributionOnly } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
+import type { Lab } from './lab/lab.js';
+import { slowThreshold } from './lab/operator.js';
+import { agentPackage, coordinatorRpm, releasedPackages } from './lab/packages.js';
+import { checkoutDir } from './lab/paths.js';
+import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
+import { mainPid } from './lab/services.js';
+
+/** @param snapshotDir the topology's `snapshots.dir` */
+export async function releaseUpgradeSuite(snapshotDir?: string): Promise<void> {
+  if (needs('etcd 3.6.18', `release ${previousRelease}`))
+    await hostSuite(
+      (host) => {
+        if (host.name === 'etcd2') emulateEl8(host);
+      },
+      (lab) => defineTests(lab, snapshotDir),
+      {
+        equip: (name) => (name === 'etcd2' ? { layers: ['dnf'], checkout: 'no' } : distributionOnly),
+        release: 'bookworm',
+      },
+    );
+}
+
+function defineTests(lab: Lab, snapshotDir: string | undefined): void {
+  const first = lab.host('etcd0');
+  const replaced = lab.host('etcd1');
+  const shell = (commands: string) => replayShellBlock(first, commands);
+  const etcdctl = (args: string) =>
+    first.sh(
+      `eval "$(coordinator env)"; /usr/local/lib/etcd-agent/etcd/current/etcdctl --command-timeout=30s ${args}`,
+    );
+  const put = async (value: string): Promise<number> =>
+    JSON.parse(await etcdctl(`put /app/key ${value} -w json`)).header.revision;
+  const status = async () => JSON.parse((await first.run('coordinator', 'status', '-o', 'json')).stdout);
+  const etcdPids = () => Promise.all(lab.hosts.map((host) => mainPid(host, 'etcd')));
+  const quarantines = () =>
+    readdirSync(replaced.path('/var/lib/etcd'))
+      .filter((name) => name.includes('.quarantine-'))
+      .map((name) => [name, treeHash(replaced.path(`/var/lib/etcd/${name}`))]);
+  const snapshots = async (): Promise<string[]> =>
+    (await first.must('coordinator', 'snapshot', 'list')).match(/\S+\.snapshot\.db/g) ?? [];
+  const waitForSuccess = (command: string) =>
+    pollUntil(`${command} succeeds`, waitMsMax, async () => {
+      const { code, stdout, stderr } = await first.run('sh', '-c', command);
+      return code === 0 ? { value: true } : { notYet: stdout + stderr };
+    });
+
+  let application: ClientApplication;
+  let before: { revision: number; pids: unknown; quarantines: string[][]; snapshots: string[] };
+  afterAll(() => application?.close());
+
+  test('the previous release creates a cluster with snapshots, an archive and a quarantine', async () => {
+    const { deb, rpm, coordinatorDeb } = await releasedPackages(previousRelease);
+    await prepareOperatorHost(lab, first);
+    await publishRpms(lab.host('etcd2'));
+    // The previous packages stay next to the new ones, as they would for an operator.
+    for (const file of [deb, rpm, coordinatorDeb, (await agentPackage()).rpm])
+      copyFileSync(file, first.path(`/root/${basename(file)}`));
+    const { file, sha256 } = etcdArchive(first.path('/root'), '3.6.18');
+    const topology = {
+      name: 'prod',
+      nodes: lab.hosts.map(({ name, address }) => ({ name, address })),
+      etcd: { install: { from: 'file', file: basename(file), sha256 } },
+      pki: { key: { algo: 'ecdsa', size: 256 } },
+      healing: { slowThreshold },
+      snapshots: { every: '6h', continuous: true, dir: snapshotDir },
+    };
+    first.write('/root/cluster.yaml', JSON.stringify(topology));
+    await shell(`apt-get install -y ./${basename(coordinatorDeb)}`);
+    await shell(`coordinator apply -f cluster.yaml --converge --package ${basename(deb)} ${basename(rpm)}`);
+    await shell(`coordinator member replace ${replaced.name} --yes`);
+    await shell('coordinator monitoring export monitoring');
+    await waitForSuccess('coordinator snapshot verify latest');
+    // Only the archive has the first value after the compaction.
+    const revision = await put('archived');
+    await etcdctl(`compact --physical ${await put('current')}`);
+    await waitForSuccess(`coordinator snapshot verify --until ${revision}`);
+    await waitForSuccess('coordinator status');
+
+    before = { revision, pids: await etcdPids(), quarantines: quarantines(), snapshots: await snapshots() };
+    expect(before.quarantines).toHaveLength(1);
+    expect(before.snapshots).not.toEqual([]);
+  }, 1_800_000);
+
+  test("the changelog's commands upgrade every agent, and etcd keeps running", async () => {
+    // The application reads its certificate from this directory.
+    cpSync(first.path('/var/lib/etcd-coordinator'), lab.stateDir, { recursive: true });
+    application = new ClientApplication(lab);
+    await application.waitForWrite(first);
+    const { rpm, version } = await agentPackage();
+    const [install, apply, ...rest] = readTutorial('../../CHANGELOG.md', {})[0]!.text.split('\n');
+
+    await shell(install!);
+    const nodes = lab.hosts.map(({ name }) => name);
+    expect((await status()).problems).toMatchObject([{ id: 'buildsDiffer', nodes }]);
+    // The changelog says to pass both packages for mixed hosts.
+    await shell([`${apply} ${basename(rpm)}`, ...rest].join('\n'));
+    await shell('coordinator monitoring export monitoring');
+
+    expect(await status()).toMatchObject({ problems: [], agents: nodes.map((name) => ({ name, version })) });
+    expect(await etcdPids()).toEqual(before.pids);
+    expect(readdirSync(first.path('/root/monitoring')).filter((name) => name.endsWith('.new'))).toEqual([]);
+    expect(await shell(`${apply} ${basename(rpm)} -o json`)).toContain('"nothingToDo"');
+  }, 900_000);
+
+  test('the writes, snapshots and quarantine are kept, and the archive continues', async () => {
+    for (const host of lab.hosts) expect(await application.missingOn(host), host.name).toEqual([]);
+    await application.close();
+    expect(await snapshots()).toEqual(expect.arrayContaining(before.snapshots));
+    expect(quarantines()).toEqual(before.quarantines);
+    await waitForSuccess(`coordinator snapshot verify --until ${await put('upgraded')}`);
+    expect(await etcdPids()).toEqual(before.pids);
+  });
+
+  test("the changelog's dnf command upgrades the coordinator, and repeating it does not downgrade it", async () => {
+    const host = lab.host('etcd2');
+    const previous = (await releasedPackages(previousRelease)).coordinatorRpm;
+    for (const file of [previous, await coordinatorRpm()])
+      copyFileSync(file, host.path(`/root/${basename(file)}`));
+    await dnf(host, 'install', `/root/${basename(previous)}`);
+    const [, command] = /`(dnf .+?)`/.exec(readFileSync(join(checkoutDir, 'CHANGELOG.md'), 'utf8'))!;
+    // The emulated host has no release package, from which dnf would read this.
+    await replayShellBlock(host, `${command} --releasever=8\n`.repeat(2));
+    expect(await host.must('coordinator', '--version')).toBe((await agentPackage()).version);
+  });
+
+  test('a point from before the upgrade can be restored', async () => {
+    await shell(`coordinator restore --until ${before.revision} --yes --confirm prod`);
+    expect(await etcdctl('get /app/key --print-value-only')).toBe('archived');
+    expect(quarantines()).toEqual(expect.arrayContaining(before.quarantines));
+    await waitForSuccess('coordinator status');
+  });
+}
