@@ -257,3 +257,24 @@ it('docs/dev/data-use.md shows the tested table', async () => {
   ];
   await expect(lines.join('\n')).toMatchFileSnapshot('../../../docs/dev/data-use.md');
 });
+
+it.each([
+  ['etcd1', 'etcd2'],
+  ['etcd2', 'etcd1'],
+])(
+  'on etcd2, damage to the database of %s does not decide the defragmentation of %s',
+  async (damaged, sound) => {
+    const node = await HazardNode.open();
+    const assessment = (await node.healer.assess())!;
+    const { admin } = assessment.observation.endpoints.find((each) => each.node === damaged)!;
+    node.host.database.checkRunning = async (_, { endpoint }) =>
+      endpoint === admin!.endpoint
+        ? { kind: 'damaged', reason: 'a zeroed page' }
+        : { kind: 'sound', warnings: [] };
+    const { gate } = node.healer;
+    await expect(gate.permitOnlineDefrag(assessment, damaged)).rejects.toThrow(
+      `cannot defragment ${damaged}`,
+    );
+    expect(await gate.permitOnlineDefrag(assessment, sound)).toMatchObject({ node: sound });
+  },
+);

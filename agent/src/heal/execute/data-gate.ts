@@ -3,7 +3,12 @@
 import { databaseCheckKillSeconds, FileError, ignoreErrors } from '@etcd-agent/platform';
 import { Fault, type MemberSpec, type WaitRule } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { type DataPermit, decideDataUse, isExempt } from '../../host/plan/data-use.js';
+import {
+  type DataPermit,
+  decideDataUse,
+  isExempt,
+  type OnlineDefragPermit,
+} from '../../host/plan/data-use.js';
 import type { EventLog } from '../../host/state/events.js';
 import type { StoredIdentity } from '../../host/state/store.js';
 import type { WalTracker } from '../../member/data/wal-tracker.js';
@@ -81,7 +86,7 @@ export class DataGate {
   async permitOnlineDefrag(
     { spec, observation }: Pick<HealAssessment, 'spec' | 'observation'>,
     node: string,
-  ): Promise<DataPermit<'defrag'>> {
+  ): Promise<OnlineDefragPermit> {
     const { database, credentials } = this.parts.observer;
     const { admin, status } = observation.endpoints.find((each) => each.node === node) ?? {};
     const dataDir = node === spec.node ? spec.etcd.dataDir : undefined;
@@ -91,7 +96,7 @@ export class DataGate {
         connection: { endpoint: admin.endpoint, ...credentials },
         fileBytes: status.dbSizeBytes,
       };
-    return this.permitDefrag(node, await database.checkRunning(member, dataDir));
+    return { node, data: await this.permitDefrag(node, await database.checkRunning(member, dataDir)) };
   }
 
   private async permitDefrag(node: string, database: DatabaseFacts): Promise<DataPermit<'defrag'>> {

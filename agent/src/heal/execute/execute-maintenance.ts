@@ -15,7 +15,7 @@ import {
 } from '@etcd-agent/etcd';
 import { type DecisionEvidence, formatBytes, formatDuration, formatStepMessage } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import type { DataPermit } from '../../host/plan/data-use.js';
+import type { OnlineDefragPermit } from '../../host/plan/data-use.js';
 import { stopDeadlineMs } from '../../member/service/stop-deadlines.js';
 import { observeTimeoutMs } from '../observe/cluster/etcd-clients.js';
 import {
@@ -187,7 +187,7 @@ async function checkAndDefragment(
   const permit = isChecked ? checked.permit : await gate.permitOnlineDefrag(context, member.node);
   const atMs = host.clock.monotonicMs();
   if (atMs - startedMs < foregroundMs)
-    return (member.node === spec.node ? defragmentOnline : defragmentPeer)(context, member, permit);
+    return (permit.node === spec.node ? defragmentOnline : defragmentPeer)(context, member, permit);
   maintenance.checked = { id: member.id, permit, atMs };
   const text = `checked the database on ${member.node}; observing the cluster again before it is defragmented`;
   await context.events.record('waiting', 'defragment', formatStepMessage('defragment', text));
@@ -198,14 +198,14 @@ async function checkAndDefragment(
 async function defragmentOnline(
   context: HealStepContext,
   own: MemberDbSize,
-  permit: DataPermit<'defrag'>,
+  permit: OnlineDefragPermit,
 ): Promise<number> {
   const { files, paths, database } = context.host;
   const { dataDir } = context.spec.etcd;
   const forMs = defragMsMax(own);
   try {
     await files.writeAtomic(paths.defragmenting, `${forMs}\n`, { mode: 0o644 });
-    await database.beforeOnline(dataDir, permit);
+    await database.beforeOnline(dataDir, permit.data);
     return await withClient(context.host, localConnection(context), async (client) => {
       context.stillFresh();
       await client.defragment(forMs);
@@ -221,12 +221,12 @@ async function defragmentOnline(
 async function defragmentPeer(
   context: HealStepContext,
   member: MemberDbSize,
-  _permit: DataPermit<'defrag'>,
+  permit: OnlineDefragPermit,
 ): Promise<number> {
   const pause = `clients of ${member.node} pause during its defragmentation, because its agent does not respond`;
   const warnings = [pause, ...onlineDefragRisks(member.version, false)];
   await context.events.record('waiting', 'defragment', warnings.join('; '));
-  return withClient(context.host, connectionTo(context, member.node), async (client) => {
+  return withClient(context.host, connectionTo(context, permit.node), async (client) => {
     context.stillFresh();
     await client.defragment(defragMsMax(member));
     return (await client.status()).dbSizeBytes;

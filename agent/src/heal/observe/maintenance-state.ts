@@ -7,7 +7,7 @@ import { effectiveQuota, parseEnvFile } from '@etcd-agent/etcd';
 import { readStartupConfig } from '@etcd-agent/platform';
 import { type MemberSpec, type PeerView, timers } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import type { DataPermit } from '../../host/plan/data-use.js';
+import type { OnlineDefragPermit } from '../../host/plan/data-use.js';
 import { readOptionalText } from '../../host/read-optional-text.js';
 import {
   dataBytes,
@@ -27,7 +27,7 @@ type Timed<T> = Omit<T, 'agoMs'> & { readonly atMs: number };
 
 export class MaintenanceState {
   /** The member whose database was checked for an online defragmentation that has yet to begin. */
-  checked: { readonly id: string; readonly permit: DataPermit<'defrag'>; readonly atMs: number } | undefined;
+  checked: { readonly id: string; readonly permit: OnlineDefragPermit; readonly atMs: number } | undefined;
   running: MaintenanceFacts['running'];
   /** True while the agent confirms that it may defragment. Its peers already see `defragmenting`. */
   isClaiming = false;

@@ -120,6 +120,12 @@ declare const permitted: unique symbol;
 export type DataPermit<R extends UseReason> = R & { readonly [permitted]: true };
 export type StartReason = Exclude<UseReason, 'defrag'>;
 
+/** An online defragmentation can target any member, so its permit names the node whose database was checked. */
+export interface OnlineDefragPermit {
+  readonly node: string;
+  readonly data: DataPermit<'defrag'>;
+}
+
 export type DataDecision<R extends UseReason> =
   | { readonly kind: 'permitted'; readonly permit: DataPermit<R> }
   | { readonly kind: 'refused' | 'undecided'; readonly hazard: Hazard; readonly why: string };

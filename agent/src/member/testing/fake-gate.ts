@@ -16,6 +16,9 @@ export function fakeGate(refusal: (reason: UseReason) => string | undefined = ()
     async refuseKnownHazards() {},
     permitStart: permit,
     permitOfflineDefrag: () => permit('defrag'),
-    permitOnlineDefrag: () => permit('defrag'),
+    permitOnlineDefrag: async (_assessment: unknown, node: string) => ({
+      node,
+      data: await permit('defrag'),
+    }),
   };
 }

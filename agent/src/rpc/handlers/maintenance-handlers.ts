@@ -115,7 +115,7 @@ export const maintenanceHandlers: RpcHandlers<MaintenanceMethods, RpcCallContext
       if (assessment === undefined) throw missingSpecFault();
       const permit = await healer.gate.permitOnlineDefrag(assessment, spec.node);
       healer.expectUnresponsive({ what: `the defragmentation started by ${by}`, forMs });
-      await host.database.beforeOnline(dataDir, permit);
+      await host.database.beforeOnline(dataDir, permit.data);
       const message = `clients of this member pause during the online defragmentation started by ${by}`;
       await healer.events.record('operator', 'defragment', message);
     }
