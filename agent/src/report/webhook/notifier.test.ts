@@ -1,17 +1,18 @@
-/** Tests the notifier with real files, a scripted worker and a clock that runs 25 times faster. */
+/** Tests the notifier with real files, a scripted worker and a virtual clock. */
 
 import { existsSync, mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setImmediate, setTimeout } from 'node:timers/promises';
-import { linuxFiles, systemClock } from '@etcd-agent/platform';
+import { setImmediate } from 'node:timers/promises';
+import { linuxFiles } from '@etcd-agent/platform';
 import type { WebhookConfig, WebhookDeliveryResult } from '@etcd-agent/protocol';
 import { problemTypes } from '@etcd-agent/protocol';
-import { assert, expect, onTestFinished, test, vi } from 'vitest';
+import { assert, beforeEach, expect, onTestFinished, test } from 'vitest';
 import type { PeerDeliveries } from '../../host/agent-host.js';
 import type { WebhookDeliveryJob } from './delivery-job.js';
 import { type NotifierHost, WebhookNotifier } from './notifier.js';
 import type { ProblemChecks } from './plan/problems.js';
+import { VirtualClock } from './testing/virtual-clock.js';
 
 const config: WebhookConfig = { settings: { urlFile: '/url', delayMs: 4_000 }, url: 'http://127.0.0.1:1/' };
 const none = Object.fromEntries(problemTypes.map((type) => [type, []])) as unknown as ProblemChecks;
@@ -23,13 +24,28 @@ const failure = (kind: string): WebhookDeliveryResult => ({
   kind: 'failed',
   problem: { kind, message: kind, likelyCause: '' },
 });
-const until = (check: () => unknown) => vi.waitFor(check, { timeout: 20_000, interval: 5 });
 
-const speed = 25;
-const now = () => new Date(Math.round(performance.timeOrigin + performance.now() * speed));
+let clock: VirtualClock;
+
+beforeEach(({ onTestFinished }) => {
+  const stop = new AbortController();
+  clock = new VirtualClock();
+  void clock.run(stop.signal);
+  onTestFinished(() => stop.abort());
+});
+
+async function until(check: () => unknown) {
+  for (const endMs = clock.monotonicMs() + 500_000; ; await clock.sleep(100)) {
+    try {
+      return await check();
+    } catch (error) {
+      if (clock.monotonicMs() > endMs) throw error;
+    }
+  }
+}
 
 function repair(newMemberId: string) {
-  const at = now().toISOString();
+  const at = clock.now().toISOString();
   return { rule: 'rejoinDataGone', startedAt: at, endedAt: at, oldMemberId: '0', newMemberId };
 }
 
@@ -69,7 +85,7 @@ function setUp(node = 'a', cluster = new Map<string, { query(): PeerDeliveries }
           if (result === 'hang')
             return new Promise((end) => signal.addEventListener('abort', () => end(failure('killed'))));
           // A delivery takes long enough for those of several agents to overlap.
-          await setTimeout(50);
+          await clock.sleep(1_250);
           if (result.kind === 'delivered') world.delivered.push(`${job.message.status} ${job.message.key}`);
           return result;
         },
@@ -90,31 +106,31 @@ function setUp(node = 'a', cluster = new Map<string, { query(): PeerDeliveries }
     unwanted: [],
   });
   const host = {
-    files: {
+    files: clock.track({
       ...linuxFiles,
       writeAtomic: (...args: Parameters<typeof linuxFiles.writeAtomic>) =>
         world.isDiskFull ? Promise.reject(new Error('ENOSPC')) : linuxFiles.writeAtomic(...args),
-    },
+    }),
     paths: { stateDir, keysDir },
     store: {
       spec: async () => (world.isRetired ? undefined : spec()),
       retirement: async () => (world.isRetired ? { spec: spec() } : undefined),
       identity: async () => ({}),
     },
-    peers: {
+    peers: clock.track({
       async deliveries({ name }: { name: string }) {
         world.asked += 1;
         await setImmediate();
         return world.isIsolated ? assert.fail('isolated') : cluster.get(name)!.query();
       },
-    },
+    }),
     heal: { read: async () => ({ history: world.history }) },
     clock: {
-      now,
-      monotonicMs: () => performance.now() * speed,
+      now: () => clock.now(),
+      monotonicMs: () => clock.monotonicMs(),
       sleep(ms: number, signal: AbortSignal) {
         world.sleeps += 1;
-        return systemClock.sleep(ms / speed, signal);
+        return clock.sleep(ms, signal);
       },
     },
     log: { error: () => {} },
