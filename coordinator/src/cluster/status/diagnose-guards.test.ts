@@ -1,4 +1,5 @@
 /** The states in which the usual verdict would be false, or the usual step would refuse or lose data. */
+import { actionTexts } from '@etcd-agent/protocol';
 import { describe, expect, test } from 'vitest';
 import { type StagedNode, statusFactsOf, waitOf } from '../../testing/status-facts.js';
 import { diagnose } from './diagnose.js';
@@ -49,6 +50,18 @@ describe('a step that can lose data', () => {
     expect(JSON.stringify(problems)).not.toMatch(
       /coordinator (recover|member remove|restore \w+\.db)|--replace/,
     );
+  });
+
+  test.each<[string, StagedNode]>([
+    ['wiped', { ...wiped, misses: ['n2'] }],
+    ['reinstalled', { ...lost, failure: 'notEnrolled' }],
+  ])('is only conditional if one host is %s, and an offline host could restore the quorum', (_, n1) => {
+    const { problems } = diagnosisOf({ n0: { ...survivor, misses: ['n2'] }, n1, n2: lost });
+    const recoveries = problems
+      .flatMap((problem) => actionTexts(problem))
+      .filter((text) => text.includes('coordinator recover'));
+    expect(recoveries).not.toEqual([]);
+    for (const text of recoveries) expect(text).toMatch(/^if the hosts? (is|are) lost: /);
   });
 
   test('is suggested if a majority of the hosts was reinstalled', () => {

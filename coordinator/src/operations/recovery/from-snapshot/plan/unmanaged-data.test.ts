@@ -29,3 +29,7 @@ it("another cluster's data is found at any term, with the revision that a runnin
   expect(find({})).toMatchObject([{ isForeign: true, revision: null, isStopped: true }]);
   expect(find({}, { kind: 'answers', revision: '7' })).toMatchObject([{ revision: '7', isStopped: false }]);
 });
+
+it('an etcd that does not respond is not considered stopped', () => {
+  expect(find({}, { kind: 'silent', why: 'timeout' })).toMatchObject([{ isStopped: false }]);
+});
