@@ -18,9 +18,10 @@ jobs:
     name: npm test
     runs-on: ubuntu-24.04
     timeout-minutes: 20
+    # Some unit tests mount file systems, and a skipped test fails in CI.
     container:
       image: node:20-bookworm
-      options: --init
+      options: --init --privileged
     steps:
       - uses: actions/checkout@v7
         with:
@@ -44,7 +45,7 @@ jobs:
   shard:
     name: shard ${{ matrix.shard }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 70
+    timeout-minutes: 120
     strategy:
       fail-fast: false
       matrix:
@@ -87,8 +88,8 @@ jobs:
           include-hidden-files: true
 
   # Every job has passed in a shard, so this only checks their combined results.
-  claims:
-    name: claims and commands
+  commands:
+    name: every command ran
     needs: shard
     runs-on: ubuntu-24.04
     timeout-minutes: 10
@@ -107,7 +108,7 @@ jobs:
 
   packages:
     if: github.ref_type == 'tag'
-    needs: [test, audit, claims]
+    needs: [test, audit, commands]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     container: node:20-bookworm

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { parse as parseYaml } from 'yaml';
 import { labSlots } from '../hosts/lab/paths.js';
 import { gateSeconds } from '../jobs.js';
 import { untestedCommands } from '../schedule/commands.js';
@@ -15,6 +16,7 @@ const job = (project: TestJob['project']): TestJob => ({
   project,
   seconds: 100,
 });
+const workflow = readFileSync(new URL('../../.github/workflows/ci.yml', import.meta.url), 'utf8');
 const secondsOf = (jobs: readonly TestJob[]) => jobs.reduce((sum, { seconds }) => sum + seconds, 0);
 
 describe('shards', () => {
@@ -23,7 +25,6 @@ describe('shards', () => {
   });
 
   it('the GitHub workflow runs every shard', () => {
-    const workflow = readFileSync(new URL('../../.github/workflows/ci.yml', import.meta.url), 'utf8');
     expect(workflow).toContain(
       `shard: [${Array.from({ length: shards }, (_, index) => index + 1).join(', ')}]`,
     );
@@ -34,6 +35,15 @@ describe('shards', () => {
     const selections = new Set(commits.map((commit) => JSON.stringify(selectionOfCommit(commit))));
     expect(selections.size).toBe(shards * testRotationCount);
   });
+});
+
+it('every workflow job that runs tests can mount, because a skipped test fails in CI', () => {
+  const jobs = Object.values<{ container: { options?: string }; steps: { run?: string }[] }>(
+    parseYaml(workflow).jobs,
+  );
+  const testing = jobs.filter(({ steps }) => steps.some(({ run = '' }) => /^npm test|--shard/.test(run)));
+  expect(testing).toHaveLength(2);
+  for (const { container } of testing) expect(container.options).toContain('--privileged');
 });
 
 describe('the job queue', () => {
