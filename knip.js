@@ -39,6 +39,7 @@ export default {
         'bench/*.ts',
         'bench/support/checkouts.ts',
         'hosts/bench/*.ts',
+        'mutation/{main,vitest.config}.ts',
         'schedule/index.ts',
         'selinux/main.ts',
         'worlds/browser/screenshot.ts',

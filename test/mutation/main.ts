@@ -1,0 +1,67 @@
+/** `npm run test:mutation`: installs Stryker into .cache on first use, and runs it on the named files. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, statSync, writeFileSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
+import { repoRoot } from '../support/programs.js';
+
+const usage = `Usage: npm run test:mutation -- FILE[:FIRST-LAST]... [TEST_FILE...]
+
+Changes the files, or those lines, in a copy of the checkout, and lists the changes that no unit test detects.
+Without a TEST_FILE, it uses every quick unit test that imports a FILE.`;
+
+/** Stryker 10 requires Node.js 22. */
+const strykerVersion = '9.6.1';
+const strykerDir = join(repoRoot, '.cache', 'stryker');
+
+process.exitCode = await main(process.argv.slice(2));
+
+async function main(args: readonly string[]): Promise<number> {
+  if (args.includes('--help') || args.includes('-h')) {
+    console.log(usage);
+    return 0;
+  }
+  const paths = args.map((arg) => relative(repoRoot, resolve(process.env.INIT_CWD ?? '.', arg)));
+  const tests = paths.filter((path) => path.endsWith('.test.ts'));
+  const sources = paths.filter((path) => !tests.includes(path));
+  const invalid = paths.find((path) => !isTypeScriptFile(path.replace(/:\d+-\d+$/, '')));
+  if (invalid !== undefined) return usageError(`${invalid} is not a TypeScript file of this checkout`);
+  if (sources.length === 0) return usageError('name at least one source file');
+  if (!(await installStryker())) return 1;
+  // Stryker's own `testFiles` option reports every mutant of a module-level constant as a survivor.
+  if (tests.length > 0) process.env.ETCD_AGENT_MUTATION_TESTS = tests.join();
+  return run(join(strykerDir, 'node_modules/.bin/stryker'), [
+    'run',
+    'test/mutation/stryker.config.json',
+    `--mutate=${sources.join()}`,
+  ]);
+}
+
+function isTypeScriptFile(path: string): boolean {
+  const isFile = statSync(join(repoRoot, path), { throwIfNoEntry: false })?.isFile() ?? false;
+  return isFile && /\.tsx?$/.test(path) && !path.startsWith('..');
+}
+
+function usageError(message: string): number {
+  console.error(`error: ${message}\n\n${usage}`);
+  return 2;
+}
+
+async function installStryker(): Promise<boolean> {
+  const marker = join(strykerDir, `installed-${strykerVersion}`);
+  if (existsSync(marker)) return true;
+  console.log(`Installing Stryker ${strykerVersion} into .cache/stryker`);
+  const packages = ['core', 'vitest-runner'].map((name) => `@stryker-mutator/${name}@${strykerVersion}`);
+  // Without its peer dependencies, the runner uses the checkout's Vitest.
+  const options = ['--legacy-peer-deps', '--ignore-scripts', '--no-audit', '--no-fund'];
+  if ((await run('npm', ['install', '--prefix', strykerDir, ...options, ...packages])) !== 0) return false;
+  writeFileSync(marker, '');
+  return true;
+}
+
+async function run(program: string, args: readonly string[]): Promise<number> {
+  const child = spawn(program, args, { cwd: repoRoot, stdio: 'inherit' });
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => child.kill(signal));
+  const [code] = await once(child, 'close');
+  return code ?? 1;
+}
