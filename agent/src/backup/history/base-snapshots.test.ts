@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { segmentName } from '@etcd-agent/etcd';
 import { linuxFiles } from '@etcd-agent/platform';
 import { expect, onTestFinished, test } from 'vitest';
-import type { SnapshotStore } from '../snapshots/snapshot-store.js';
+import { SnapshotStore } from '../snapshots/snapshot-store.js';
+import { BackupNode } from '../testing/backup-node.js';
 import { listDamagedSegments, listHistories } from './archive/layout.js';
 import { listRetainedBases, pruneBaseSnapshots, writeBaseMarker } from './base-snapshots.js';
 
@@ -41,5 +42,42 @@ test('a log is kept while it is being archived or has any snapshot, even a defec
     { index: 10, isDefective: false },
     { index: 20, isDefective: true },
     { index: 30, isDefective: true },
+  ]);
+});
+
+/** History a has a snapshot, and history b has lost its only one. */
+async function twoHistories() {
+  const node = new BackupNode();
+  const store = new SnapshotStore(node.files, node.host.paths.snapshotsDir);
+  const { sha256 } = node.addSnapshot();
+  for (const marker of [
+    { history: historyOf('a'), index: 1, sha256: 'pruned' },
+    { history: historyOf('a'), index: 2, sha256 },
+    { history: historyOf('b'), index: 3, sha256: 'pruned' },
+  ]) {
+    await writeBaseMarker(store, { ...marker, revision: 1 }, node.files);
+    await writeFile(join(store.logDir, marker.history, 'segment'), '');
+  }
+  return { node, store, prune: () => pruneBaseSnapshots(store, undefined, node.files) };
+}
+
+test('no log is pruned if the snapshots cannot be listed', async () => {
+  const { node, prune } = await twoHistories();
+  const before = node.listFiles();
+  node.files.list = () => Promise.reject(new Error('EIO'));
+  await expect(prune()).rejects.toThrow('EIO');
+  expect(node.listFiles()).toEqual(before);
+});
+
+test('an interrupted pruning leaves no partial history, and the next one finishes it', async () => {
+  const { node, store, prune } = await twoHistories();
+  node.files.removeTree = () => Promise.reject(new Error('power cut'));
+  await expect(prune()).rejects.toThrow('power cut');
+  expect(await listHistories(store.logDir, linuxFiles)).toEqual([historyOf('a')]);
+  node.files.removeTree = linuxFiles.removeTree;
+  await prune();
+  expect(node.listFiles(/\/log\//)).toEqual([
+    expect.stringContaining(`${historyOf('a')}/bases/2-`),
+    expect.stringContaining(`${historyOf('a')}/segment`),
   ]);
 });

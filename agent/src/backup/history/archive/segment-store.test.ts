@@ -77,3 +77,18 @@ it.each(['ENOENT', 'EIO'])('a segment that fails with %s becomes a gap', async (
   expect(await store.read(store.current[1]!)).toBeUndefined();
   expect(store.contiguousAfter(30)).toBe(20);
 });
+
+it("a snapshot of one history keeps no segment of another, and an abandoned history's snapshot keeps its own", async () => {
+  await store.prune([base(abandoned, 0), base(current, 20)]);
+  expect(await remaining()).toEqual(['10,20,30', '30']);
+  await store.prune([base(abandoned, 20), base(current, 30)]);
+  expect(await remaining()).toEqual(['30', '']);
+  await store.prune([base(current, 30)]);
+  expect([await remaining(), store.bytes]).toEqual([['', ''], 0]);
+});
+
+it('without any snapshot, the current history keeps every segment', async () => {
+  await store.prune([base(abandoned, 0)]);
+  await store.prune([]);
+  expect(await remaining()).toEqual(['', '10,20,30']);
+});

@@ -49,6 +49,8 @@ test('snapshots with a higher revision than a new one count as older than it', (
 test.each([
   ['good good wrong', []],
   ['wrong good', []],
+  ['good good good', []],
+  ['wrong wrong wrong good', [1]],
   ['wrong good good', [0]],
   ['good wrong wrong wrong wrong', [2, 3]],
   ['altered altered altered', []],
@@ -78,4 +80,25 @@ test('snapshots from before a restore are ordered by date, and received ones com
     later,
     received,
   ]);
+});
+
+test.each([
+  ['is deleted', 4, {}, 1],
+  ['is kept at exactly that age', 3, {}, 0],
+  ['is kept without a verified successor', 4, null, 0],
+])('a defective snapshot that has reached maxAge %s', (_, day, verified, count) => {
+  const [first, second] = taken(1, 2) as [StoredSnapshot, StoredSnapshot];
+  const ordered = [
+    { ...first, verified: null },
+    { ...second, verified },
+  ] as StoredSnapshot[];
+  const marks = new Map([[first.name, { wasVerified: true }]]);
+  const policy = snapshotPolicySchema.parse({ everyMs: dayMs, maxAgeMs: 2 * dayMs });
+  expect(expiredDefectiveSnapshots(ordered, marks, policy, day * dayMs)).toEqual(ordered.slice(0, count));
+});
+
+test('an unverified snapshot expires no verified one', () => {
+  const [good, untested] = taken(1, 2) as [StoredSnapshot, StoredSnapshot];
+  const policy = snapshotPolicySchema.parse({ everyMs: dayMs, keep: 1 });
+  expect(expiredSnapshots([good, { ...untested, verified: null }], policy, 2 * dayMs)).toEqual([]);
 });

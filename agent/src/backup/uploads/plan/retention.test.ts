@@ -90,3 +90,10 @@ test("two agents that upload the same revision at once do not delete each other'
 test("another host's upload is not aborted on its first day", () => {
   expect(abandonedUploadMs).toBeGreaterThan(86_400_000);
 });
+
+test('the last good snapshot before a zeroed value stays in the bucket', () => {
+  const names = [1, 2, 3, 4, 5].map((day) => `2026010${day}T000000Z-rev${day}-a`);
+  const listed = names.map((name, at) => snapshot(name, at, { defective: at === 2 }));
+  for (const time of ['2026-01-02T00:00:00.000Z', '2026-01-03T12:00:00.000Z'])
+    expect(remoteSnapshotsToPrune(listed, names[4]!, 1, [time])).toEqual([names[0], names[2], names[3]]);
+});

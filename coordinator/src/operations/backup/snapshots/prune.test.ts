@@ -8,7 +8,7 @@ import { silentContext } from '../../../base/context.js';
 import * as connect from '../../../cluster/link/connect.js';
 import * as authority from '../../../store/ca/authority.js';
 import { recordSurvivorSnapshots } from '../../../store/state/recovery-files.js';
-import { tryUpdateSnapshotIndex } from '../../../store/state/saved-snapshots.js';
+import { savedSnapshots, tryUpdateSnapshotIndex } from '../../../store/state/saved-snapshots.js';
 import { bootstrappedTestCluster, fakeLink } from '../../../testing/fake-agents.js';
 import { runChange } from '../../runner/run-change.js';
 import { pruneSnapshotsChange } from './prune.js';
@@ -48,11 +48,13 @@ async function prune(duringPrompt: (newer: string) => void, underWay?: object) {
   };
   const context = { ...silentContext(cluster.state.path), terminal: { show() {}, prompt } };
   await runChange(context, pruneSnapshotsChange(context, { keep: 1, maxAgeMs: 1e12 }));
-  return { older, newer };
+  const listed = (await savedSnapshots(cluster.state)).map(({ file }) => file);
+  return { older, newer, listed };
 }
 
 it('the older snapshot is deleted after confirmation', async () => {
-  const { older, newer } = await prune(() => {});
+  const { older, newer, listed } = await prune(() => {});
+  expect(listed).toEqual([newer]);
   expect([older, newer].map((file) => existsSync(file))).toEqual([false, true]);
 });
 
@@ -81,18 +83,19 @@ it('pruning is refused during an unfinished restore, which may need a snapshot t
   expect(onPrompt).not.toHaveBeenCalled();
 });
 
+const copy = (day: number, verified: object | null = null) =>
+  ({
+    name: `${day}.snapshot.db`,
+    sha256: `${day}`.repeat(64),
+    bytes: 1,
+    at: `2026-01-0${day}T00:00:00.000Z`,
+    origin: 'received',
+    seal: 'right',
+    verified,
+  }) as StoredSnapshot;
+
 it("superseded copies are pruned on every host, except a survivor's snapshot that has not been downloaded", async () => {
   const { cluster, record } = await bootstrappedTestCluster();
-  const copy = (day: number, verified: object | null = null) =>
-    ({
-      name: `${day}.snapshot.db`,
-      sha256: `${day}`.repeat(64),
-      bytes: 1,
-      at: `2026-01-0${day}T00:00:00.000Z`,
-      origin: 'received',
-      seal: 'right',
-      verified,
-    }) as StoredSnapshot;
   await recordSurvivorSnapshots(cluster.state, record.bootstrapId, [{ node: 'n0', snapshot: copy(1) }]);
   const stored = [
     [copy(1), copy(3, {})],
@@ -107,4 +110,26 @@ it("superseded copies are pruned on every host, except a survivor's snapshot tha
     dryRun: true,
   });
   expect(steps).toEqual(['remove n1: 2.snapshot.db']);
+});
+
+it('only the agent that has a superseded copy deletes it, and its failure fails the command', async () => {
+  const { cluster } = await bootstrappedTestCluster();
+  const stored = [
+    [{ ...copy(1), origin: 'scheduled' }, copy(3, {})],
+    [copy(2), copy(3, {})],
+  ];
+  const forget = vi.fn().mockReturnValue({});
+  const links = stored.map((snapshots, at) =>
+    fakeLink(cluster.nodeAddresses[at]!, {
+      'snapshot.list': () => ({ snapshots }) as never,
+      'snapshot.forget': ({ sha256 }) => forget(at, sha256),
+    }),
+  );
+  vi.spyOn(connect, 'connectToNodes').mockResolvedValue({ links, failures: [] });
+  const context = { ...silentContext(cluster.state.path), terminal: { show() {}, prompt: async () => 'y' } };
+  const run = () => runChange(context, pruneSnapshotsChange(context, { keep: 1, maxAgeMs: 1 }));
+  await run();
+  expect(forget.mock.calls).toEqual([[1, copy(2).sha256]]);
+  forget.mockRejectedValue(new Error('read-only file system'));
+  await expect(run()).rejects.toThrow();
 });

@@ -14,6 +14,9 @@ const hoursOf = (pruned: readonly { at: string }[]) =>
 it.each<[string, [number, boolean?][], number[]]>([
   ['prunes the oldest snapshots above the count limit', [[1], [2], [3], [4]], [4, 3]],
   ['prunes expired snapshots even within the count limit', [[1], [90]], [90]],
+  ['keeps a snapshot of exactly the maximum age', [[1], [72]], []],
+  ['neither counts nor prunes a snapshot from the future', [[-5], [1], [2]], []],
+  ['orders the snapshots by date', [[3], [1], [4], [2]], [4, 3]],
   ['keeps the newest verified snapshot regardless of its age', [[500]], []],
   [
     'keeps all snapshots if none is verified',

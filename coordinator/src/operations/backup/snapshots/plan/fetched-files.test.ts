@@ -34,3 +34,9 @@ test("only this cluster's partial downloads are removed", () => {
   const names = [fetched(1), partial, partialDownloadName(fetched(2, otherId), 'a1'), `.${saved(2)}.part`];
   expect(partialDownloadFiles(names, ownId)).toEqual([partial]);
 });
+
+test('a download from the same second as the verified one is kept, whatever its revision', () => {
+  const withRevision = (day: number) => fetched(day).replace(/rev\d+/, 'rev12345');
+  const names = [withRevision(3), withRevision(4), fetched(4)];
+  expect(fetchedFilesToPrune(names, ownId, fetched(4), 1)).toEqual([withRevision(3)]);
+});
