@@ -4,6 +4,7 @@ import {
   expiredDefectiveSnapshots,
   expiredSnapshots,
   inCreationOrder,
+  lastTakenBy,
   snapshotsAheadOf,
 } from './snapshot-order.js';
 
@@ -101,4 +102,10 @@ test('an unverified snapshot expires no verified one', () => {
   const [good, untested] = taken(1, 2) as [StoredSnapshot, StoredSnapshot];
   const policy = snapshotPolicySchema.parse({ everyMs: dayMs, keep: 1 });
   expect(expiredSnapshots([good, { ...untested, verified: null }], policy, 2 * dayMs)).toEqual([]);
+});
+
+test('only a verified, scheduled snapshot is kept as the last one before a time', () => {
+  const [good, second, third] = taken(1, 2, 3) as [StoredSnapshot, StoredSnapshot, StoredSnapshot];
+  const ordered = [good, { ...second, verified: null }, { ...third, origin: 'received' }] as const;
+  expect(lastTakenBy(ordered, [new Date(0).toISOString(), third.at])).toEqual([good]);
 });
