@@ -1,5 +1,6 @@
 /** Tests the notifier with real files, a scripted worker and a virtual clock. */
 
+import { getEventListeners } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -70,6 +71,7 @@ function setUp(node = 'a', cluster = new Map<string, { query(): PeerDeliveries }
     respond: (_job: WebhookDeliveryJob): WebhookDeliveryResult | 'hang' => ({ kind: 'delivered' }),
     attempts: 0,
     sleeps: 0,
+    listeners: 0,
     delivered: [] as string[],
     events: [] as string[],
     files: [join(keysDir, 'webhook.json'), join(stateDir, 'webhook.json')],
@@ -81,6 +83,7 @@ function setUp(node = 'a', cluster = new Map<string, { query(): PeerDeliveries }
         findings: async () => world.findings,
         async deliver(job, signal) {
           world.attempts += 1;
+          world.listeners = getEventListeners(signal, 'abort').length;
           const result = world.respond(job);
           if (result === 'hang')
             return new Promise((end) => signal.addEventListener('abort', () => end(failure('killed'))));
@@ -260,6 +263,15 @@ test('if an agent cannot reach the receiver, another agent posts instead', async
   await show(none);
   expect(delivered().sort()).toEqual(outage);
   expect((await notifiers[0]!.status()).failure).not.toBeNull();
+});
+
+test("an agent posts after waiting out a peer's hung delivery, and its polls leave no listeners", async () => {
+  const { worlds, show } = await threeAgents();
+  worlds[0].respond = () => 'hang';
+  worlds[0].findings = lost;
+  await until(() => expect(worlds[0].attempts).toBe(1));
+  await show(lost, [1]);
+  expect(worlds[1]).toMatchObject({ delivered: [outage[0]], listeners: 0 });
 });
 
 test('an agent that is partitioned, too old to answer or configured differently posts its own messages', async () => {

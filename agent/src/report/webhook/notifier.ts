@@ -188,7 +188,10 @@ export class WebhookNotifier {
           ),
         ),
     );
-    const responses = await Promise.race([queries, once(signal, 'abort').then(() => [])]);
+    // A claim polls with the same signal for up to a minute, so each query must remove its listener.
+    const finished = new AbortController();
+    const aborted = once(signal, 'abort', { signal: finished.signal }).then(() => []);
+    const responses = await Promise.race([queries, aborted]).finally(() => finished.abort());
     const own = this.config && digestOf(this.config);
     return responses.flat().filter(({ sha256 }) => sha256 === own);
   }
