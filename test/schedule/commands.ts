@@ -2,13 +2,14 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repoRoot } from '../support/programs.js';
-import { allJobs, type TestJob } from './plan.js';
+import { allJobs, isSuite, type TestJob } from './plan.js';
 import type { ResultStore } from './result-store.js';
 
 /** @returns a sentence for each command that never succeeded, or none if `jobs` are only the gate or a shard */
 export async function checkCommandCoverage(jobs: readonly TestJob[], store: ResultStore): Promise<string[]> {
   if (jobs.length < allJobs.length) return [];
-  const untested = await readUntestedCommands(jobs.map((job) => store.pathOf(job, 'commands')));
+  const logs = jobs.filter((job) => !isSuite(job)).map((job) => store.pathOf(job, 'commands'));
+  const untested = await readUntestedCommands(logs);
   console.log(`commands that never succeeded: ${untested.length}`);
   return untested.map((name) => `coordinator ${name} succeeded in no job`);
 }
