@@ -1,8 +1,9 @@
 /** `npm run test:mutation`: installs Stryker into .cache on first use, and runs it on the named files. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
+import { acquireLock, LockedError } from '@etcd-agent/platform';
 import { repoRoot } from '../support/programs.js';
 
 const usage = `Usage: npm run test:mutation -- FILE[:FIRST-LAST]... [TEST_FILE...]
@@ -12,7 +13,8 @@ Without a TEST_FILE, it uses every quick unit test that imports a FILE.`;
 
 /** Stryker 10 requires Node.js 22. */
 const strykerVersion = '9.6.1';
-const strykerDir = join(repoRoot, '.cache', 'stryker');
+const cacheDir = join(repoRoot, '.cache');
+const strykerDir = join(cacheDir, 'stryker');
 
 process.exitCode = await main(process.argv.slice(2));
 
@@ -27,6 +29,30 @@ async function main(args: readonly string[]): Promise<number> {
   const invalid = paths.find((path) => !isTypeScriptFile(path.replace(/:\d+-\d+$/, '')));
   if (invalid !== undefined) return usageError(`${invalid} is not a TypeScript file of this checkout`);
   if (sources.length === 0) return usageError('name at least one source file');
+  return runExclusively(() => mutate(sources, tests));
+}
+
+/** Runs share the installation and the report. An interrupted Stryker leaves its copy of the checkout behind. */
+async function runExclusively(action: () => Promise<number>): Promise<number> {
+  mkdirSync(strykerDir, { recursive: true });
+  const lock = await acquireLock(join(strykerDir, 'lock'), 'mutation tests').catch((error: unknown) => {
+    if (error instanceof LockedError) return error;
+    throw error;
+  });
+  if (lock instanceof LockedError) {
+    console.error(`error: process ${lock.holderPid} is already running mutation tests in this checkout`);
+    return 1;
+  }
+  try {
+    return await action();
+  } finally {
+    for (const copy of readdirSync(cacheDir).filter((name) => name.startsWith('sandbox-')))
+      rmSync(join(cacheDir, copy), { recursive: true, force: true, maxRetries: 3 });
+    await lock.release();
+  }
+}
+
+async function mutate(sources: readonly string[], tests: readonly string[]): Promise<number> {
   if (!(await installStryker())) return 1;
   // Stryker's own `testFiles` option reports every mutant of a module-level constant as a survivor.
   if (tests.length > 0) process.env.ETCD_AGENT_MUTATION_TESTS = tests.join();
