@@ -1,9 +1,10 @@
 /** `npm run test:mutation`: installs Stryker into .cache on first use, and runs it on the named files. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { acquireLock, LockedError } from '@etcd-agent/platform';
+import { jobSeconds } from '../jobs.js';
 import { repoRoot } from '../support/programs.js';
 
 const usage = `Usage: npm run test:mutation -- FILE[:FIRST-LAST]... [TEST_FILE...]
@@ -26,8 +27,8 @@ async function main(args: readonly string[]): Promise<number> {
   const paths = args.map((arg) => relative(repoRoot, resolve(process.env.INIT_CWD ?? '.', arg)));
   const tests = paths.filter((path) => path.endsWith('.test.ts'));
   const sources = paths.filter((path) => !tests.includes(path));
-  const invalid = paths.find((path) => !isTypeScriptFile(path.replace(/:\d+-\d+$/, '')));
-  if (invalid !== undefined) return usageError(`${invalid} is not a TypeScript file of this checkout`);
+  const problem = paths.map(problemOf).find((each) => each !== undefined);
+  if (problem !== undefined) return usageError(problem);
   if (sources.length === 0) return usageError('name at least one source file');
   return runExclusively(() => mutate(sources, tests));
 }
@@ -61,6 +62,19 @@ async function mutate(sources: readonly string[], tests: readonly string[]): Pro
     'test/mutation/stryker.config.json',
     `--mutate=${sources.join()}`,
   ]);
+}
+
+/** Stryker would report success for lines that the file does not have. */
+function problemOf(argument: string): string | undefined {
+  if (argument.startsWith('-')) return `unknown option ${argument}`;
+  const [path = '', range] = argument.split(/:(.*)/);
+  if (!isTypeScriptFile(path)) return `${path} is not a TypeScript file of this checkout`;
+  if (path in jobSeconds) return `${path} is a job; name only quick unit tests`;
+  if (range === undefined) return undefined;
+  const lineCount = readFileSync(join(repoRoot, path), 'utf8').trimEnd().split('\n').length;
+  const [first = 0, last = 0] = /^\d+-\d+$/.test(range) ? range.split('-').map(Number) : [];
+  if (first >= 1 && first <= last && last <= lineCount) return undefined;
+  return `${argument}: expected a line range within 1-${lineCount}`;
 }
 
 function isTypeScriptFile(path: string): boolean {
