@@ -6,7 +6,7 @@ import { argsOf, conclude, runVitest, testsOf } from './setup/vitest.mjs';
 
 const usage = `Usage: npm run test:all -- [--gate | --shard N|auto] [--rotation N|auto] [--continue] [--list]
        npm run test:all -- [--rotation N|auto] FILTER... [Vitest options]
-See docs/dev/testing.md.`;
+With a FILTER, '--tagsFilter=!extended' selects the tests that the gate runs. See docs/dev/testing.md.`;
 
 await runScript(async () => {
   if (process.argv.includes('--help') || process.argv.includes('-h')) return console.log(usage);

@@ -47,7 +47,7 @@ export function conclude(names, codes, more = {}) {
   const counts = countRuns(names);
   const skips = [...missing, ...describeSkips(counts.tests, isFiltered)];
   const gaps = [...skips, ...untested];
-  if (isFiltered && skips.length === 0 && counts.passed + counts.failed === 0)
+  if (isFiltered && code === 0 && skips.length === 0 && counts.passed + counts.failed === 0)
     gaps.push('no test matches the filter');
   // Without a skip to explain it, an untested command is a failure on any machine.
   const failsOnGaps = gaps.length > 0 && (isStrict || skips.length === 0);
@@ -57,7 +57,8 @@ export function conclude(names, codes, more = {}) {
   if (code !== 0 && counts.failed === 0)
     console.log(`failed: Vitest exited with code ${code}; see its output above`);
   const excluded = counts.tests.filter(({ status }) => status === 'excluded').length;
-  if (excluded > 0) console.log(`tests excluded by their tag: ${excluded}; npm run test:all runs them`);
+  if (excluded > 0)
+    console.log(`tests excluded by their tag: ${excluded}; to include a job's, run npm run test:all -- JOB`);
   if (startedMs !== undefined) {
     const seconds = Math.round((performance.now() - startedMs) / 1000);
     console.log(`total time: ${Math.floor(seconds / 60)} min ${seconds % 60} s`);

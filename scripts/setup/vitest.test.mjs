@@ -62,6 +62,14 @@ it('a filter that matches no test fails', () => {
   });
 });
 
+it('an option that Vitest rejects is not reported as a filter without matches', () => {
+  const log = vi.spyOn(console, 'log').mockImplementation(() => {});
+  expect(conclude([], [1], { isFiltered: true })).toBe(1);
+  expect(log.mock.calls.flat().filter((line) => line.startsWith('failed'))).toEqual([
+    'failed: Vitest exited with code 1; see its output above',
+  ]);
+});
+
 it('a missing etcd version fails only in CI', () => {
   expect(outcome('true', [], { missing: ['etcd 3.7'] }).code).toBe(1);
   expect(outcome('false', [], { missing: ['etcd 3.7'] }).code).toBe(0);

@@ -5,7 +5,7 @@
 import { randomInt } from 'node:crypto';
 import { probeListen } from '@etcd-agent/platform';
 
-/** Each test worker has its own port range. Other concurrent runs set ETCD_AGENT_TEST_PORTS. */
+/** Each test worker has its own port range. The queue sets ETCD_AGENT_TEST_PORTS to the start of each job's range. */
 export const portsPerWorker = 2_500;
 export const firstPort = 10_000;
 const from = Number(process.env.ETCD_AGENT_TEST_PORTS ?? firstPort);
