@@ -1,12 +1,10 @@
 /**
  * Runs the five-node scenarios and then rounds of random faults on five hosts, while an application writes through
  * every member. ETCD_AGENT_TEST_SEED and ETCD_AGENT_TEST_ROUNDS override the seed and the number of rounds.
- * Without a number, the rotation selects a quarter of the seed's rounds.
  */
 
 import { afterAll, afterEach, test } from 'vitest';
 import { scenarios } from '../scenarios/index.js';
-import { rotatingSample } from '../support/rotation.js';
 import { fastHealing, HostsWorld } from '../worlds/hosts/hosts-world.js';
 import { randomFaultRounds } from '../worlds/hosts/rounds.js';
 import { runFaultRound } from '../worlds/hosts/run-round.js';
@@ -19,7 +17,6 @@ import { fiveHostNames } from './lab/paths.js';
 
 const seed = process.env.ETCD_AGENT_TEST_SEED ?? '1';
 const count = Number(process.env.ETCD_AGENT_TEST_ROUNDS ?? '10');
-const isSample = process.env.ETCD_AGENT_TEST_ROUNDS === undefined;
 
 await hostSuite(() => {}, defineTests, { names: fiveHostNames, equip: () => agentFromPackage });
 
@@ -39,6 +36,6 @@ function defineTests(lab: Lab): void {
   const five = scenarios.filter(({ nodes, ends }) => nodes === 5 && ends.kind === 'healed');
   for (const each of five) test(each.name, () => runScenario(world, each));
 
-  for (const round of rotatingSample(randomFaultRounds(seed, count, fiveHostNames), isSample ? 4 : 1))
+  for (const round of randomFaultRounds(seed, count, fiveHostNames))
     test(`round ${round.number}: ${round.text}`, () => runFaultRound(world, round));
 }
