@@ -43,6 +43,9 @@ describe.runIf(needs('s3'))('a snapshot of a member with a flipped bit, with aut
     world = await bucketWorld({ nodes: 3, version: rotatingEtcdVersion('3.5.37', '3.6.18', '3.7.5') });
     cluster = world.cluster;
     await world.bootstrap({ continuous: false });
+    // Otherwise, the first scheduled snapshot could become the latest upload during a test.
+    const isVerified = async () => (await listSnapshots()).some(({ verified }) => verified !== null);
+    await waitFor('the first scheduled snapshot', isVerified, waitMs, 2_000);
     await putKey(cluster, '/key', value);
     // Later writes then leave the value's page alone.
     await writeBallast(cluster, 1_000_000);
