@@ -228,7 +228,9 @@ withAgentsOf('27d9949', () => {
     expect(restartedSince(pids)).toEqual([]);
     expectExit(await runSuggestedCommand(applied, '--yes'), 0);
     expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
-    expect((await cluster.must(['status'])).stdout).not.toContain('next:');
+    // Only the advice to upgrade the older agents remains.
+    const advice = (await cluster.must(['status'])).stdout.match(/next:.*/g);
+    expect(advice).toEqual([expect.stringContaining('install --package')]);
   });
 });
 

@@ -68,6 +68,7 @@ async function bundle(commit: string, source: string): Promise<void> {
           projects.map((path) => [`@etcd-agent/${basename(path)}`, join(source, path, 'src', 'index.ts')]),
         ),
         '@etcd-agent/offsite/formats': join(source, 'packages', 'offsite', 'src', 'formats', 'index.ts'),
+        '@etcd-agent/protocol/shell-quote': join(source, 'packages/protocol/src/text/shell-quote.ts'),
       },
       nodePaths: projects.map((path) => join(repoRoot, path, 'node_modules')),
       define: {
