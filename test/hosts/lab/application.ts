@@ -11,7 +11,7 @@ import { checkoutDir, labNamespace, subnet } from './paths.js';
 
 const program = join(checkoutDir, 'test/hosts/lab/etcd-client.mjs');
 /** The interval between writes through one member. A light load is enough to detect lost writes. */
-const pauseMs = 500;
+const defaultPauseMs = 500;
 export const writtenKeyPrefix = 'written/';
 
 /**
@@ -49,7 +49,7 @@ export class ClientApplication {
   private queryCount = 0;
   private readonly writer: ChildProcess;
 
-  constructor(lab: Lab) {
+  constructor(lab: Lab, pauseMs = defaultPauseMs) {
     const words = [program, lab.stateDir, subnet.application, writtenKeyPrefix, String(pauseMs)];
     const addresses = lab.hosts.map(({ address }) => address);
     this.writer = spawn('ip', ['netns', 'exec', labNamespace, process.execPath, ...words, ...addresses], {
@@ -89,6 +89,12 @@ export class ClientApplication {
 
   acknowledgedBefore(epochMs: number): string[] {
     return [...this.acknowledged].flatMap(([key, atMs]) => (atMs < epochMs ? [key] : []));
+  }
+
+  /** The times at which the host's member acknowledged a write, in order. */
+  writeTimes({ address }: LabHost): number[] {
+    const prefix = `${writtenKeyPrefix}${address}/`;
+    return [...this.acknowledged].flatMap(([key, atMs]) => (key.startsWith(prefix) ? [atMs] : []));
   }
 
   /** Rejects if the member does not respond within two seconds, or ten for expensive queries. */

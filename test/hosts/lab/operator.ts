@@ -111,7 +111,7 @@ function withSettings(topology: string, settings: Settings): string {
   return text;
 }
 
-async function initialiseFrom(lab: Lab, topology: string): Promise<void> {
+export async function initialiseFrom(lab: Lab, topology: string): Promise<void> {
   const file = join(runDir, 'cluster.yaml');
   writeFileSync(file, topology);
   expect(await lab.coordinator(['init', '-f', file])).toMatchObject({ code: 0 });

@@ -41,15 +41,16 @@ export class HostsWorld {
     public hosts: readonly LabHost[],
     /** The join tokens that the agents enrolled with. */
     readonly tokens: readonly string[] = [],
+    writePauseMs?: number,
   ) {
-    this.application = new ClientApplication(lab);
+    this.application = new ClientApplication(lab, writePauseMs);
   }
 
   /** Starts and enrolls the agents, and bootstraps the cluster. `coordinator init` must have run. */
-  static async start(lab: Lab): Promise<HostsWorld> {
+  static async start(lab: Lab, writePauseMs?: number): Promise<HostsWorld> {
     const tokens = await startAgents(lab);
     await lab.expect(0, 'bootstrap', '--yes');
-    const world = new HostsWorld(lab, lab.hosts, tokens);
+    const world = new HostsWorld(lab, lab.hosts, tokens, writePauseMs);
     await world.waitUntilHealthy();
     return world;
   }
