@@ -17,7 +17,7 @@ export default {
       ignoreDependencies: ['@biomejs/biome'],
     },
     agent: {
-      entry: ['src/main.ts!'],
+      entry: ['src/main.ts!', 'src/database-worker.ts!'],
       project: ['src/**/*.ts!', '!src/**/{testing,testdata,real-etcd}/**!', '!src/**/*.test.ts!'],
     },
     coordinator: {

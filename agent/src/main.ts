@@ -29,7 +29,7 @@ async function main(): Promise<number> {
     else if (process.argv[2] === workerArguments.history)
       await (await import('./backup/history/worker.js')).runHistoryWorker();
     else if (process.argv[2] === workerArguments.database)
-      await (await import('./member/data/check-database-file.js')).runDatabaseWorker();
+      await (await import('./member/data/scan-database.js')).runDatabaseWorker();
     else await program.parseAsync();
     return exit.ok;
   } catch (error) {

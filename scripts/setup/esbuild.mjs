@@ -32,7 +32,10 @@ const compilerOptions = {
  * @throws {Failure} with esbuild's message
  */
 export async function bundleProgram(program, target, options = {}) {
-  const main = await bundleEntry(program, 'main', target, { ...options, plugins: [withoutAge] });
+  const main = await bundleEntry(program, 'main', target, {
+    ...options,
+    plugins: [withoutAge, withUnitScript],
+  });
   const age = await bundleEntry(program, 'age', target, {
     entryPoints: [createRequire(join(root, 'packages', 'offsite', 'package.json')).resolve('age-encryption')],
   });
@@ -42,7 +45,11 @@ export async function bundleProgram(program, target, options = {}) {
   const help = existsSync(join(root, program, 'src', 'help.ts'))
     ? [await bundleEntry(program, 'help', target, { minify: true, plugins: [withoutCommands] })]
     : [];
-  const files = [...page, ...help, age, main].map(({ path, contents }) => ({ path, contents }));
+  const workers =
+    program === 'agent'
+      ? [await bundleEntry(program, 'database-worker', target, { plugins: [onlyUsedModules] })]
+      : [];
+  const files = [...page, ...help, ...workers, age, main].map(({ path, contents }) => ({ path, contents }));
   return { files: [...protoFiles(libraries), ...files], libraries };
 }
 
@@ -160,6 +167,34 @@ const withoutAge = {
   name: 'without-age',
   setup(build) {
     build.onResolve({ filter: /^age-encryption$/ }, () => ({ path: './age.cjs', external: true }));
+  },
+};
+
+/** A running agent keeps its own version of the script while a package upgrade replaces its files. */
+const withUnitScript = {
+  name: 'with-unit-script',
+  setup(build) {
+    const text = readFileSync(join(root, 'packages', 'platform', 'static', 'etcd-unit.sh'), 'utf8');
+    build.onLoad({ filter: /unit-script-source\.ts$/ }, () => ({
+      contents: `export const unitScriptSource = () => ${JSON.stringify(text)};`,
+    }));
+  },
+};
+
+/** Drops the modules that a package's index exports but the bundle does not use, including their schemas and libraries. */
+const onlyUsedModules = {
+  name: 'only-used-modules',
+  setup(build) {
+    build.onResolve(
+      { filter: /^(\.|node:|@etcd-agent\/)/ },
+      async ({ path, kind, resolveDir, pluginData }) => {
+        if (pluginData === 'nested') return undefined;
+        return {
+          ...(await build.resolve(path, { kind, resolveDir, pluginData: 'nested' })),
+          sideEffects: false,
+        };
+      },
+    );
   },
 };
 

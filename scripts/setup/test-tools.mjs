@@ -1,4 +1,4 @@
-// Tools only the tests need: the real cfssl to compare with, a clock that is wrong, strace and openssl.
+// Tools only the tests need: the real cfssl to compare with, a clock that is wrong, strace, ShellCheck and openssl.
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { run } from './child.mjs';
@@ -11,11 +11,13 @@ import { findProgram } from './system.mjs';
 const cfsslHome = join(cache, 'cfssl');
 const faketimeHome = join(cache, 'faketime');
 const straceHome = join(cache, 'strace');
+const shellcheckHome = join(cache, 'shellcheck');
 
 export const optionalTools = [
   { name: 'cfssl', isPresent: hasCfssl, add: addCfssl },
   { name: 'libfaketime', isPresent: hasFaketime, add: addFaketime },
   { name: 'strace', isPresent: hasStrace, add: addStrace },
+  { name: 'shellcheck', isPresent: hasShellcheck, add: addShellcheck },
 ];
 
 /** True when `.cache/cfssl/usr/bin/cfssl` and `cfssljson` are there. */
@@ -53,6 +55,16 @@ function hasStrace() {
 async function addStrace(packages, suite) {
   const needed = new Set(['strace', ...(await packages.missing(suite, ['strace']))]);
   moveInto(straceHome, await packages.unpack(suite, [...needed]));
+}
+
+/** @returns {boolean} */
+function hasShellcheck() {
+  return existsSync(join(shellcheckHome, 'usr', 'bin', 'shellcheck'));
+}
+
+/** Its libraries are among those that apt needs. @type {typeof addCfssl} */
+async function addShellcheck(packages, suite) {
+  moveInto(shellcheckHome, await packages.unpack(suite, ['shellcheck']));
 }
 
 /**

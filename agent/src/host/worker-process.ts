@@ -3,7 +3,9 @@
  * `ps`, and the result returns as JSON on stdout.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { json } from 'node:stream/consumers';
+import { fileURLToPath } from 'node:url';
 import { setFlagsFromString } from 'node:v8';
 import { type FileOwner, type ProgramResult, runProgram } from '@etcd-agent/platform';
 import { rpcLimits } from '@etcd-agent/protocol';
@@ -37,10 +39,10 @@ export async function runInWorker<Result>(
   job: object,
   { resultSchema, timeoutMs, signal, onNoResult }: WorkerOptions<Result>,
 ): Promise<Result> {
-  // In every distribution, argv[1] is a script that starts the agent. The agent's V8 flags are not passed on.
+  // The agent's V8 flags are not passed on.
   const exit = await runProgram(
     process.execPath,
-    [process.argv[1]!, workerArguments[worker], String(process.pid)],
+    [workerScript(worker), workerArguments[worker], String(process.pid)],
     {
       env: workerEnvironment(),
       input: JSON.stringify(job),
@@ -58,7 +60,13 @@ export async function runInWorker<Result>(
 
 /** The command with which another program can run a worker. */
 export function workerCommand(worker: keyof typeof workerArguments): readonly string[] {
-  return [process.execPath, process.argv[1]!, workerArguments[worker]];
+  return [process.execPath, workerScript(worker), workerArguments[worker]];
+}
+
+/** In every distribution, argv[1] is a script that starts the agent. A bundled worker may also have a smaller one. */
+function workerScript(worker: keyof typeof workerArguments): string {
+  const own = fileURLToPath(new URL(`${workerArguments[worker]}.cjs`, import.meta.url));
+  return existsSync(own) ? own : process.argv[1]!;
 }
 
 /** The worker's side: executes the job on stdin, prints the result and exits. */

@@ -131,7 +131,7 @@ export {
 } from './services/service-manager.js';
 export { diskVerifiedText, readDiskVerified, startCondition } from './services/start-condition.js';
 export { nextStartupConfig, readStartupConfig, recordStartupConfig } from './services/startup-config.js';
-export { contradictsStopMark, stopMarkPaths } from './services/stop-mark.js';
+export { contradictsStopMark, readStopMark, stopMarkPaths } from './services/stop-mark.js';
 export { WalChecksum } from './services/wal-checksum.js';
 export {
   dataDirMatchesMark,

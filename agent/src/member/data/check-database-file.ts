@@ -1,24 +1,15 @@
 /** Runs `checkDatabase` on a member's database. A large file is read by a worker, which the systemd unit also runs. */
 
-import type { BigIntStats } from 'node:fs';
-import { readFile, stat } from 'node:fs/promises';
-import { checkDatabase, type DatabaseVerdict, limitZeroed, type ReadAt } from '@etcd-agent/etcd';
-import {
-  databaseCheckKillSeconds,
-  databaseCheckSeconds,
-  describeProgramResult,
-  readChunks,
-  withFileReader,
-} from '@etcd-agent/platform';
+import { stat } from 'node:fs/promises';
+import { type DatabaseVerdict } from '@etcd-agent/etcd';
+import { databaseCheckKillSeconds, describeProgramResult, readChunks } from '@etcd-agent/platform';
 import { zeroedRecordSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
-import { enableOptimizer, runInWorker, serveJob } from '../../host/worker-process.js';
+import { runInWorker } from '../../host/worker-process.js';
+import { scanDatabase } from './scan-database.js';
 
 /** Up to this size, the check takes less time than starting a worker. */
 const inProcessBytesMax = 4 * 1024 ** 2;
-const readsPerProbe = 64;
-/** 2 MiB, which takes a rotating disk about five seconds. */
-const scatteredSectorsMax = 4_096;
 
 export const databaseVerdictSchema: z.ZodType<DatabaseVerdict> = z.union([
   z.object({
@@ -32,11 +23,11 @@ export const databaseVerdictSchema: z.ZodType<DatabaseVerdict> = z.union([
 /** Never rejects: any failure, including a read error, results in `unknown`. */
 export async function checkDatabaseFile(path: string): Promise<DatabaseVerdict> {
   const status = await stat(path).catch(() => undefined);
-  if (status?.isFile() !== true) return scan(path);
+  if (status?.isFile() !== true) return scanDatabase(path);
   if (status.size <= inProcessBytesMax) {
     // The scan's reads are synchronous, so they must not wait for the disk.
     await readChunks(path, () => {}).catch(() => {});
-    return scan(path);
+    return scanDatabase(path);
   }
   return runInWorker(
     'database',
@@ -48,64 +39,4 @@ export async function checkDatabaseFile(path: string): Promise<DatabaseVerdict> 
       onNoResult: (exit) => ({ kind: 'unknown', reason: describeProgramResult('the check', exit) }),
     },
   );
-}
-
-export function runDatabaseWorker(): Promise<void> {
-  enableOptimizer();
-  return serveJob(({ path }: { path: string }) => scan(path));
-}
-
-async function scan(path: string): Promise<DatabaseVerdict> {
-  const untilMs = performance.now() + databaseCheckSeconds * 1_000;
-  try {
-    const status = await stat(path, { bigint: true });
-    if (!status.isFile()) return { kind: 'unknown', reason: `${path} is not a regular file` };
-    if (await isLocked(status)) return { kind: 'unknown', reason: `another process has ${path} open` };
-    const verdict = await withFileReader(path, (readAt) =>
-      checkDatabase(withReadAhead(path, readAt), { isLate: () => performance.now() > untilMs }),
-    );
-    if (verdict.kind !== 'sound' || verdict.zeroed === undefined) return verdict;
-    return { ...verdict, zeroed: { ...verdict.zeroed, records: limitZeroed(verdict.zeroed.records) } };
-  } catch (error) {
-    return { kind: 'unknown', reason: (error as Error).message };
-  }
-}
-
-/**
- * The tree's pages are scattered, so reading them from the disk is slow. If the file is not cached, one sequential pass
- * fills the page cache, which etcd would otherwise do at its start.
- */
-function withReadAhead(path: string, readAt: ReadAt): ReadAt {
-  const sectorsBefore = process.resourceUsage().fsRead;
-  let reads = 0;
-  let isCached = false;
-  return async (offset, length) => {
-    reads += 1;
-    if (
-      !isCached &&
-      reads % readsPerProbe === 0 &&
-      process.resourceUsage().fsRead - sectorsBefore > scatteredSectorsMax
-    ) {
-      isCached = true;
-      await readChunks(path, () => {});
-    }
-    return readAt(offset, length);
-  };
-}
-
-/** etcd and its tools hold an exclusive `flock` on a database that they may write to. */
-export async function isLocked(file: Pick<BigIntStats, 'dev' | 'ino'>): Promise<boolean> {
-  return (await lockHolderPid(file)) !== undefined;
-}
-
-export async function lockHolderPid({
-  dev,
-  ino,
-}: Pick<BigIntStats, 'dev' | 'ino'>): Promise<number | undefined> {
-  const major = (dev >> 8n) & 0xfffn;
-  const minor = (dev & 0xffn) | ((dev >> 12n) & 0xfff00n);
-  const device = [major, minor].map((part) => part.toString(16).padStart(2, '0')).join(':');
-  const locks = await readFile('/proc/locks', 'latin1').catch(() => '');
-  const pid = new RegExp(`WRITE +(\\S+) +${device}:${ino} `).exec(locks)?.[1];
-  return pid === undefined ? undefined : Number(pid);
 }

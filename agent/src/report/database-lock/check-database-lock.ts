@@ -3,8 +3,8 @@ import { stat } from 'node:fs/promises';
 import type { ActiveConditions } from '../../heal/active-conditions.js';
 import type { HealAssessment } from '../../heal/assessment.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { lockHolderPid } from '../../member/data/check-database-file.js';
 import { databasePath } from '../../member/data/read-database.js';
+import { lockHolderPid } from '../../member/data/scan-database.js';
 import { summarizeService } from '../../member/service/summarize-service.js';
 
 /** Longer than a normal start. */

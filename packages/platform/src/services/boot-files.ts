@@ -1,6 +1,6 @@
 /**
  * The files through which the systemd unit and the agent decide whether etcd may start on an unverified disk after a
- * boot. The unit's side is in start-scripts.ts.
+ * boot. The unit's side is in etcd-unit.sh.
  */
 import { dirname, join } from 'node:path';
 import type { Files } from '../files/files.js';

@@ -1,6 +1,6 @@
 /**
  * The files through which a service manager and the agent share the check of etcd's database before a start. The systemd
- * unit's side is in start-scripts.ts.
+ * unit's side is in etcd-unit.sh.
  */
 
 import { dirname, join } from 'node:path';

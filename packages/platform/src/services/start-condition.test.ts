@@ -80,6 +80,7 @@ function runHooks(unit: EtcdUnit, setting: string, variables: Record<string, str
     esac
   }
   sleep() { eval "$WHILE_WAITING"; }
+  head() { case "$3" in *.wal) echo "$3" >>"\${READS:-/dev/null}" ;; esac; command head "$@"; }
   `;
   writeFileSync(script, `${systemctl}${renderUnitScript(unit)}`);
   const pattern = new RegExp(`^${setting}=(-?)\\+/bin/sh ${script} (\\S+)$`, 'gm');
@@ -153,6 +154,21 @@ test.each<[string, 'met' | 'unmet', readonly string[], string, ((world: World) =
     expect(conditionBySystemd(unit, { AGENT: agent, WHILE_WAITING: 'rm "$blocked"' })).toBe(expected);
   },
 );
+
+test.each([
+  ['a crash', { SERVICE_RESULT: 'signal' }],
+  ['a restart', { JOB: 'restart' }],
+])('%s hashes the WAL up to its mark once, and notices a change between two hooks', async (_, stop) => {
+  const { unit, at, wal, markDiskVerified } = world();
+  const variables = { ...stop, EXIT_CODE: 'killed', READS: at('reads') };
+  await markDiskVerified();
+  runHooks(unit, 'ExecStopPost', variables);
+  expect(conditionBySystemd(unit, variables)).toBe('met');
+  expect(readFileSync(at('reads'), 'utf8')).toBe(`${segments[1]}\n`);
+  runHooks(unit, 'ExecStopPost', variables);
+  writeFileSync(wal(segments[1]!), 'T', { flag: 'r+' });
+  expect(conditionBySystemd(unit, variables)).toBe('unmet');
+});
 
 test("a restart without a WAL waits for the agent's repair, or fails with the agent's reason", async () => {
   const { at, wal, markDiskVerified, ...fixture } = world();
@@ -322,6 +338,13 @@ describe.runIf(process.platform === 'linux')('starting a stopped etcd while the 
     cpSync(fixture.at('older'), fixture.wal(), { recursive: true });
     fixture.write(segments[1]!, 'appended to an older copy, and therefore longer');
     expect(await contradicts(fixture)).toBe(true);
+  });
+
+  test('is no rollback either if an etcd outside the unit appends after a failed restart', async () => {
+    const fixture = await stopped(undefined, { JOB: 'restart' });
+    runHooks(fixture.unit, 'ExecStopPost', { JOB: 'start', SERVICE_RESULT: 'exit-code' });
+    fixture.write(segments[1]!, 'appended');
+    expect(await contradicts(fixture)).toBe(false);
   });
 
   test('is refused on an older WAL copy that lacks the last write, until the current WAL is restored', async () => {

@@ -1,7 +1,7 @@
 /**
  * Records the binary, trusted CAs and settings that etcd was started with. These take effect only at startup, so the
  * agent uses the record to tell when a restart is needed. The service manager writes it to a file (under systemd, see
- * `recordStartScript` in start-scripts.ts).
+ * `record_start` in etcd-unit.sh).
  *
  * The file contains the binary's `<device>:<inode>`, a `sha256sum` line for the CA files, and a copy of the environment
  * file. The inode is enough to detect a new binary, because a running binary's inode cannot be reused.

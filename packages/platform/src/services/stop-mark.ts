@@ -1,5 +1,5 @@
 /**
- * The files that the systemd unit leaves after an operator has stopped etcd (see start-scripts.ts). Together they allow
+ * The files that the systemd unit leaves after an operator has stopped etcd (see etcd-unit.sh). Together they allow
  * one start without the agent, on exactly the WAL that etcd left.
  */
 import { createHash } from 'node:crypto';
@@ -30,22 +30,31 @@ export async function contradictsStopMark(
   files: Files,
   { diskVerifiedFile, walDir }: { readonly diskVerifiedFile: string; readonly walDir: string },
   bootId: string,
+  checksum: WalChecksum = new WalChecksum(),
 ): Promise<boolean> {
-  // An unreadable mark proves nothing, and must not skip the caller's other WAL checks.
+  const { boot, sum, segment, written } = await readStopMark(files, diskVerifiedFile);
+  if (segment === undefined) return false;
+  // In a container, the unit sees the container's boot ID, but the agent's sandbox shows the kernel's.
+  if (boot !== bootId && !(await isOnTmpfs(stopMarkPaths(diskVerifiedFile).mark))) return false;
+  const path = join(walDir, segment);
+  const status = await files.stat(path);
+  if (status.kind !== 'file') return status.kind === 'missing';
+  if ((await checksum.upTo(files, path, status.size)) === sum) return false;
+  // An etcd that an operator ran outside the unit has only appended to the segment.
+  const [count, writtenSum] = written.split(' ');
+  return !(Number(count) > 0) || (await nonzeroChecksum(files, path, Number(count))) !== writtenSum;
+}
+
+/** An unreadable mark has no `segment`. It proves nothing, and must not skip the caller's other WAL checks. */
+export async function readStopMark(
+  files: Files,
+  diskVerifiedFile: string,
+): Promise<Record<'boot' | 'sum' | 'segment', string | undefined> & { written: string }> {
   const { mark } = stopMarkPaths(diskVerifiedFile);
   const text = (await files.readText(mark).catch(ignoreErrors(FileError))) ?? '';
   const [exact = '', written = ''] = text.split('\n');
   const [boot, , sum, segment] = exact.split(' ');
-  if (segment === undefined) return false;
-  // In a container, the unit sees the container's boot ID, but the agent's sandbox shows the kernel's.
-  if (boot !== bootId && !(await isOnTmpfs(mark))) return false;
-  const path = join(walDir, segment);
-  const status = await files.stat(path);
-  if (status.kind !== 'file') return status.kind === 'missing';
-  if ((await new WalChecksum().upTo(files, path, status.size)) === sum) return false;
-  // An etcd that an operator ran outside the unit has only appended to the segment.
-  const [count, writtenSum] = written.split(' ');
-  return !(Number(count) > 0) || (await nonzeroChecksum(files, path, Number(count))) !== writtenSum;
+  return { boot, sum, segment, written };
 }
 
 /** Returns the SHA-1 of the first `count` nonzero bytes. */

@@ -13,6 +13,14 @@ export class WalChecksum {
   private hash: Hash = createHash('sha1');
   private readonly buffer = Buffer.allocUnsafe(chunkBytes);
 
+  /** Adds bytes that the caller has read from `offset`, if they are the next ones. `upTo` then need not read them. */
+  feed(path: string, offset: number, bytes: Uint8Array): void {
+    this.path ||= path;
+    if (path !== this.path || offset !== this.offset) return;
+    this.hash.update(bytes);
+    this.offset += bytes.length;
+  }
+
   /** Returns the checksum of the bytes before `offset`. */
   async upTo(files: Files, path: string, offset: number): Promise<string> {
     if (path !== this.path || offset < this.offset) {

@@ -3,7 +3,7 @@
  * WAL and the bytes at that offset. The WAL is append-only, so those bytes never change, and an older copy does not
  * contain them. Record checksums are chained, so if the bytes match, the earlier records match too.
  *
- * A shell script checks the mark before each etcd start (start-scripts.ts). The mark is stored on one line:
+ * A shell script checks the mark before each etcd start (etcd-unit.sh). The mark is stored on one line:
  * `<member> <device>:<data directory inode> <segment> <offset> <space-separated hex bytes>`.
  * The segment checksum and etcd's PID are stored on separate lines.
  */

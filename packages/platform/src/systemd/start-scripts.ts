@@ -1,10 +1,6 @@
 /**
- * Renders the shell script that etcd.service runs before etcd starts and after it stops. The script implements the
- * checks of start-condition.ts. Unit conditions are not enough: they cannot verify a WAL, and a start that they skip
- * counts as a success. unit-file.ts defines when each command runs.
- *
- * The script must work while the agent is broken, so it needs only a POSIX shell, coreutils and grep, and writes files only
- * to the run directory. Paths are single-quoted, so the caller must reject quotes.
+ * Renders the shell script that etcd.service runs: this host's settings, followed by static/etcd-unit.sh. unit-file.ts
+ * defines when each command runs. Paths are single-quoted, so the caller must reject quotes.
  */
 import { dirname, join } from 'node:path';
 import { agentGraceSeconds, agentUnresponsiveSeconds, bootFilePaths } from '../services/boot-files.js';
@@ -16,16 +12,7 @@ import {
 import { startBlockedFile } from '../services/start-condition.js';
 import { stopMarkPaths } from '../services/stop-mark.js';
 import { shellWord } from '../shell-word.js';
-
-/**
- * How long a start waits for the agent if etcd has already run since the boot. systemd 239 retries a refused start, so
- * four waits must fit into the interval of the start limit.
- */
-const restartWaitSeconds = 15;
-/** How long the first start after a boot waits for a working agent, which waits up to five minutes for its peers. */
-const bootWaitSeconds = 420;
-/** How often a waiting start repeats the agent's reason, which includes the time left. */
-const reportSeconds = 15;
+import { unitScriptSource } from './unit-script-source.js';
 
 /** The script's first argument. */
 export type StartScriptCommand =
@@ -48,7 +35,7 @@ export interface StartScriptPaths {
 }
 
 export function renderStartScript(paths: StartScriptPaths): string {
-  return [variables(paths), queries, refusals, waiting, checks, stops, dispatch].join('\n');
+  return `${variables(paths)}\n${unitScriptSource()}`;
 }
 
 /** The file with the PID of an etcd that the next stop kills, before systemd can send SIGTERM. */
@@ -80,346 +67,18 @@ function variables(paths: StartScriptPaths): string {
     database_unchecked: databaseCheck.due,
     database_verdict: databaseCheck.verdict,
     ignore_damage: damageOverrideFile(paths.dataDir),
+    hashed: join(dirname(paths.diskVerifiedFile), 'wal-hashed'),
+    agent_grace_seconds: agentGraceSeconds,
+    agent_silent_seconds: agentUnresponsiveSeconds,
+    database_check_seconds: databaseCheckKillSeconds,
   };
   const checker = paths.databaseCheckCommand.map(shellWord).join(' ') || '/bin/true';
   const trusted = paths.trustFiles.map((path) => `'${path}'`).join(' ') || '/dev/null';
-  return `${Object.entries(values)
-    .map(([name, value]) => `${name}='${value}'`)
-    .join('\n')}
-override="echo >$verified && systemctl start etcd"
-
-# Prints the binary, CAs and settings that etcd would start with.
-configuration() {
-    stat -Lc %d:%i "$binary" && cat ${trusted} | sha256sum && cat "$etcd_conf"
+  return [
+    ...Object.entries(values).map(([name, value]) => `${name}='${value}'`),
+    // A POSIX shell has no arrays, so the two lists become functions.
+    `print_trusted_cas() { cat ${trusted}; }`,
+    `run_database_check() { "$@" ${checker}; }`,
+    '',
+  ].join('\n');
 }
-
-# Prints the verdict on the database, or nothing if the agent's program is broken. etcd controls that file, so the
-# program reads it as etcd's user. The path is relative, because that user may be locked out of a parent directory.
-check_database() (
-    cd "$data_dir/member/snap" || exit
-    user=\${etcd_user:-root}
-    confine='unshare --net setpriv --no-new-privs'
-    $confine true 2>/dev/null || confine=
-    printf '{"path":"db","runAs":{"uid":%s,"gid":%s}}' "$(id -u "$user")" "$(id -g "$user")" |
-        timeout -s KILL ${databaseCheckKillSeconds} $confine env -i ${checker}
-)
-`;
-}
-
-/** The formats are defined in startup-config.ts, stop-mark.ts, wal-mark.ts and boot-files.ts. */
-const queries = `agent_runs() {
-    systemctl show -p ActiveState -p Job etcd-agent.service | grep -qE '^(ActiveState=activ|Job=[1-9])'
-}
-
-agent_is_installed() {
-    systemctl show -p LoadState etcd-agent.service | grep -qv not-found
-}
-
-agent_reason() {
-    reason=\${reason:-$(systemctl show --value -p StatusText etcd-agent.service)}
-    printf %s "\${reason:-not responding}"
-}
-
-read_uptime() {
-    IFS=. read -r now rest </proc/uptime
-}
-
-has_wal() {
-    set -- "$wal_dir"/*.wal
-    test -e "$1"
-}
-
-has_data() {
-    has_wal || test -e "$first_start_permit"
-}
-
-has_run_since_boot() {
-    test -e "$started_with" || test -e "$stop_mark"
-}
-
-has_boot_permit() {
-    test -s "$boot_permit" && has_wal && test "$ETCD_DATA_DIR" = "$data_dir" || return 1
-    test "$(cat "$boot_permit")" = "$(stat -Lc %i "$data_dir") $(stat -Lc %i "$wal_dir")"
-}
-
-is_configuration_unchanged() {
-    test -n "$started_with" || return 0
-    current=$(configuration | grep -v ^ETCD_INITIAL_CLUSTER)
-    test "$current" = "$(grep -v ^ETCD_INITIAL_CLUSTER "$started_with")"
-}
-
-# Prints the stop mark for the current WAL.
-fingerprint() (
-    dir=$(stat -Lc %d:%i "$data_dir") && cd "$wal_dir" || exit 1
-    for newest in *.wal; do true; done
-    sum=$(sha1sum "$newest") || exit 1
-    echo $(cat /proc/sys/kernel/random/boot_id) $dir $sum *.wal
-)
-
-# Prints the second line of the stop mark.
-written_bytes() {
-    for newest in "$wal_dir"/*.wal; do true; done
-    echo $(tr -d '\\000' <"$newest" | wc -c) $(tr -d '\\000' <"$newest" | sha1sum)
-}
-
-# Succeeds if the disk is verified, and the WAL still contains the position that the agent last recorded.
-matches_wal_mark() (
-    test -e "$verified" || exit 1
-    { read -r boot; read -r member dir segment at bytes; read -r sum; } <"$verified"
-    test -n "$bytes" && cd "$wal_dir" 2>/dev/null || exit 0
-    test "$dir" = "$(stat -Lc %d:%i "$data_dir")" || exit 1
-    set -- *.wal
-    test "$segment" '<' "$1" && exit 0
-    test "$bytes" = "$(echo $(od -An -v -tx1 -j "$at" -N 16 "$segment"))" || exit 1
-    test -z "$sum" || test "$sum" = "$(head -c "$at" "$segment" | sha1sum | head -c 40)"
-)
-`;
-
-const refusals = `# Records why a start is waiting or was refused. Each argument is one line.
-block() {
-    mkdir -p -m 755 "\${blocked%/*}"
-    printf '%s\\n' "$@" >"$blocked"
-}
-
-# Fails the start. The first argument is the reason, and the others are the next steps.
-refuse() {
-    block "$@"
-    printf 'refusing to start etcd: %s\\n' "$1"
-    shift
-    printf '%s\\n' "$@"
-    # The start limit would hide this message. systemd 239 keeps the previous exit status, and would retry forever.
-    test "$(systemctl show --value -p ExecMainCode etcd.service)" = 0 && systemctl reset-failed etcd.service
-    exit 1
-}
-
-require_data() {
-    has_data && return
-    why="there is no write-ahead log in $wal_dir"
-    mount='next: check that the data volume is mounted, then: systemctl start etcd'
-    if agent_runs; then
-        refuse "$why" "etcd-agent: $(agent_reason)" "$mount" 'if the data is lost: etcd-agent status'
-    fi
-    if agent_is_installed; then
-        refuse "$why" "$mount" 'if the data is lost, the agent replaces the member: systemctl start etcd-agent'
-    fi
-    refuse "$why" "$mount" "if the data is lost, replace the member with etcdctl, update $etcd_conf, then:" \\
-        "touch $first_start_permit && systemctl start etcd"
-}
-
-refuse_unverified() {
-    require_data
-    why="the agent has not verified $data_dir since the host booted or etcd stopped"
-    if test -e "$verified" || test -e "$stop_mark"; then
-        why="the data in $data_dir or the etcd configuration has changed since etcd last ran"
-    fi
-    case "$verdict" in
-    refuse | repair) refuse "$why" "etcd-agent: $reason" 'next: etcd-agent status' ;;
-    esac
-    anyway="if no other node has newer data and this one was not removed or replaced: $override"
-    if agent_runs; then
-        refuse "$why" "etcd-agent: $(agent_reason)" 'next: etcd-agent status' "$anyway"
-    fi
-    if agent_is_installed; then
-        refuse "$why" 'next: systemctl start etcd-agent; if that fails: etcd-agent status' "$anyway"
-    fi
-    refuse "$why" 'next: reinstall etcd-agent' "$anyway"
-}
-`;
-
-const waiting = `# After a requested stop, accepts exactly the WAL that etcd left. If the configuration has changed, a running agent
-# decides instead, because it checks the etcd version and reverts foreign changes.
-resume_after_stop() {
-    test -e "$stop_mark" || return
-    # A file without a WAL position is an approval of the current data.
-    test -e "$verified" && ! grep -q '[.]wal ' "$verified" && return
-    rm -f "$verified"
-    test -e "$suspended" && test "$ETCD_DATA_DIR" = "$data_dir" || return
-    test "\${ETCD_WAL_DIR:-$ETCD_DATA_DIR/member/wal}" -ef "$wal_dir" || return
-    is_configuration_unchanged || ! agent_runs || return
-    sum=$(fingerprint) && test "$sum" = "$(head -n 1 "$stop_mark")" && mv "$suspended" "$verified"
-}
-
-# Ends the verification if the database has been damaged since the agent last started etcd. The agent then decides.
-recheck_database() {
-    test -e "$database_unchecked" && test ! -e "$ignore_damage" && grep -qs . "$verified" && agent_runs || return
-    result=$(check_database)
-    case "$result" in
-    '{"kind":"damaged"'*) rm -f "$verified" ;;
-    *) printf '%s\\n' "$result" >"$database_verdict" ;;
-    esac
-}
-
-# The agent ends the wait by deleting $blocked. An operator ends it with an approval that has no content.
-is_released() {
-    test ! -e "$blocked" || { test -e "$verified" && ! grep -q . "$verified"; }
-}
-
-# Succeeds if the agent has written a verdict since the last call.
-read_verdict() {
-    test -e "$verdict_file" || return 1
-    previous=$sequence
-    { read -r last_verdict sequence; read -r last_reason; } <"$verdict_file"
-    test "$sequence" != "$previous"
-}
-
-# Waits until the start is released, and fails if the agent refuses it, stays silent after $1, or at $2 (uptimes).
-wait_for_agent() {
-    read_verdict
-    silent_at=$now
-    agent_runs && silent_at=$((now + ${agentUnresponsiveSeconds}))
-    report_at=$now
-    until is_released; do
-        read_uptime
-        if read_verdict; then
-            verdict=$last_verdict
-            reason=$last_reason
-            test "$verdict" = refuse && return 1
-            silent_at=$((now + ${agentUnresponsiveSeconds}))
-            if test "$now" -ge "$report_at"; then
-                printf 'etcd-agent: %s\\n' "$reason"
-                test "$verdict" = wait && has_wal && echo "if no other node has newer data, skip the wait: $override"
-                report_at=$((now + ${reportSeconds}))
-            fi
-        fi
-        test "$now" -ge "$1" && test "$now" -ge "$silent_at" && return 1
-        test "$now" -ge "$2" && return 1
-        sleep 0.1
-    done
-    return 0
-}
-
-# The first start after a boot stays pending, so that units that are ordered after etcd wait for it.
-wait_at_boot() {
-    test -s "$first_attempt" || echo "$now" >"$first_attempt"
-    read -r first <"$first_attempt"
-    grace_end=$((first + ${agentGraceSeconds}))
-    end=$((first + ${bootWaitSeconds}))
-    test "$end" -ge $((now + ${agentUnresponsiveSeconds})) || end=$((now + ${agentUnresponsiveSeconds}))
-    if has_boot_permit && test "$now" -lt "$grace_end"; then
-        echo "if the agent is not working in $((grace_end - now)) s, etcd starts without the verification"
-        echo "if no other node has newer data, skip the wait: $override"
-    fi
-    wait_for_agent "$grace_end" "$end" && return
-    # An agent that cannot delete the permit, for example on a read-only disk, has still left its verdict.
-    test "$now" -ge "$silent_at" && test "\${last_verdict:-wait}" = wait && has_boot_permit || return 1
-    echo "no etcd-agent is working: starting etcd although the disk was not verified"
-    echo 'next: etcd-agent status'
-    date -u +%Y-%m-%dT%H:%M:%SZ >"$unverified"
-    cat /proc/sys/kernel/random/boot_id >"$verified"
-}
-
-obtain_verification() {
-    # A start without data stays blocked. Without the file, a repair would take it for a running etcd and stop it.
-    has_data && rm -f "$blocked"
-    resume_after_stop
-    # The agent may replace a member that has no data, and the repair then shares this start.
-    has_data || rm -f "$verified"
-    recheck_database
-    test -e "$verified" && return
-    if has_run_since_boot; then
-        agent_runs || refuse_unverified
-    else
-        agent_runs || test -s "$boot_permit" || refuse_unverified
-    fi
-    # A cancelled start is no longer a request to the agent.
-    trap 'rm -f "$blocked"; exit 0' TERM
-    block 'the start is waiting for the agent to verify the data directory'
-    test -e "$verified" && return
-    echo 'waiting for etcd-agent to verify the data directory'
-    read_uptime
-    if has_run_since_boot; then
-        wait_for_agent $((now + ${restartWaitSeconds})) $((now + ${restartWaitSeconds}))
-    else
-        wait_at_boot
-    fi
-    test -e "$verified" || refuse_unverified
-}
-`;
-
-const checks = `# Runs as a separate process, because the agent may have restored etcd.conf during the wait.
-require_verified() {
-    require_data
-    test "$ETCD_DATA_DIR" = "$data_dir" && matches_wal_mark || refuse_unverified
-    rm -f "$suspended" "$stop_mark" "$blocked"
-}
-
-# Every upgrade of Debian's package sets /var/lib/etcd to mode 0700 and assumes that etcd owns it. If root does, as on a
-# new file system, etcd is locked out of its data.
-reclaim_package_home() {
-    home=/var/lib/etcd
-    test -n "$etcd_user" && test "$etcd_user" != root && test -d "$home" || return 0
-    test "$(stat -Lc %u:%a "$home")" = 0:700 || return 0
-    case "$data_dir" in
-    "$home"/*) ;;
-    *) case "$(realpath -m "$data_dir")" in "$(realpath "$home")"/*) ;; *) return 0 ;; esac ;;
-    esac
-    echo "user $etcd_user cannot enter $home: changing its owner from root to $etcd_user"
-    chown "$etcd_user" "$home"
-}
-
-# If the write fails, the previous record is stale and must be removed.
-record_start() {
-    configuration >"$started_with.new" && mv "$started_with.new" "$started_with" || rm -f "$started_with"
-}
-
-# Runs the checks if a later drop-in has cleared ExecStartPre=. Exit code 255 fails the start instead of skipping it.
-run_cleared_checks() {
-    systemctl show -p ExecStartPre etcd.service | grep -qF "$0" && return
-    trap 'rm -f "$blocked"; exit 1' TERM
-    (obtain_verification) && (require_verified) || exit 255
-    reclaim_package_home
-    test -z "$started_with" || record_start
-}
-`;
-
-const stops = `# A copy that replaced the WAL of a running etcd can be recent enough to contain the WAL mark, so the verification ends
-# unless etcd has the newest segment open.
-before_stop() {
-    test -n "$MAINPID" && test -e "$verified" || return 0
-    for newest in "$wal_dir"/*.wal; do true; done
-    for fd in /proc/"$MAINPID"/fd/*; do
-        test "$fd" -ef "$newest" && return
-    done
-    rm -f "$verified"
-}
-
-kill_on_request() {
-    test -e "$kill_request" && read -r pid <"$kill_request" || return 0
-    rm -f "$kill_request"
-    test "$pid" != "$MAINPID" || kill -KILL "$pid"
-}
-
-# Keeps the verification only after a crash that left the WAL intact. After a requested stop, writes the stop mark. The
-# agent ends the verification before its own stops, so they leave no mark. EXIT_CODE is unset if etcd did not run.
-after_stop() {
-    test -z "$EXIT_CODE" || touch "$database_unchecked"
-    if test -n "$EXIT_CODE" && matches_wal_mark; then
-        if systemctl list-jobs --no-legend etcd.service | grep -qE ' (stop|restart) '; then
-            sum=$(fingerprint) && { echo "$sum"; written_bytes; } >"$stop_mark.new" &&
-                mv "$stop_mark.new" "$stop_mark" && mv "$verified" "$suspended"
-        else
-            case "$SERVICE_RESULT" in signal | exit-code | core-dump | oom-kill | watchdog) return ;; esac
-        fi
-    fi
-    rm -f "$verified"
-}
-`;
-
-const commands: Readonly<Record<StartScriptCommand, string>> = {
-  wait: 'obtain_verification',
-  check: 'require_verified',
-  'check-data': 'require_data; reclaim_package_home; rm -f "$blocked"',
-  record: 'record_start',
-  fallback: 'run_cleared_checks',
-  stopping: 'before_stop; kill_on_request',
-  stopped: 'after_stop',
-};
-
-const dispatch = `verdict= last_verdict= reason= sequence=
-case "$1" in
-${Object.entries(commands)
-  .map(([name, body]) => `${name}) ${body} ;;`)
-  .join('\n')}
-*) exit 2 ;;
-esac
-`;

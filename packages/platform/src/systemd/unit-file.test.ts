@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { runProgram } from '../process/run-program.js';
 import type { EtcdUnit } from '../services/service-manager.js';
-import { needsSystemdAnalyze } from '../testing/prerequisites.js';
+import { needsShellcheck, needsSystemdAnalyze } from '../testing/prerequisites.js';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { renderBaseUnit, renderDropIn, renderUnitScript, unitFileHeader } from './unit-file.js';
 
@@ -120,6 +120,15 @@ test('any path is either rejected or written intact on a single line', () => {
       ]);
     }),
   );
+});
+
+const shellcheck = needsShellcheck();
+
+test.runIf(shellcheck)('ShellCheck accepts the script as it is installed', async () => {
+  const input = renderUnitScript({ ...unit, databaseCheckCommand: ['/opt/my node', 'database-worker'] });
+  const result = await runProgram(shellcheck!, ['--shell=dash', '-'], { input, timeoutMs: 120_000 });
+  expect(result.stdout).toBe('');
+  expect(result).toMatchObject({ kind: 'exited', code: 0 });
 });
 
 test.runIf(needsSystemdAnalyze())('systemd-analyze verify accepts the unit with its drop-in', async () => {

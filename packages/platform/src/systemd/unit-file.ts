@@ -138,7 +138,7 @@ export function renderUnitScript(unit: EtcdUnit): string {
     databaseCheckCommand: unit.databaseCheckCommand ?? [],
     startedWithFile: optionalPath('startedWithFile', unit.startedWithFile),
   });
-  return `# Written by etcd-agent, which replaces it. etcd.service runs it before etcd starts and after it stops.\n${script}`;
+  return `# Written by etcd-agent, which replaces it.\n${script}`;
 }
 
 type Run = (command: StartScriptCommand) => string;

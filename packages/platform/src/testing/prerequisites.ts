@@ -1,5 +1,6 @@
 /** Conditions for `runIf`. An unmet one is recorded as a skipped test, so that the summary gives the reason. */
 import { spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
 import { test } from 'vitest';
 
 export function needsRoot(): boolean {
@@ -16,6 +17,16 @@ export function needsSystemdAnalyze(): boolean {
   const isAvailable = Number(/^systemd (\d+)/.exec(stdout ?? '')?.[1]) >= systemdVersionMin;
   if (!isAvailable) test.skip(`not run here: systemd-analyze ${systemdVersionMin} or later is not installed`);
   return isAvailable;
+}
+
+/** Returns the copy that the setup has unpacked, or the machine's own. */
+export function needsShellcheck(): string | undefined {
+  const unpacked = fileURLToPath(
+    new URL('../../../../.cache/shellcheck/usr/bin/shellcheck', import.meta.url),
+  );
+  const found = [unpacked, 'shellcheck'].find((program) => spawnSync(program, ['--version']).status === 0);
+  if (found === undefined) test.skip('not run here: ShellCheck is not installed');
+  return found;
 }
 
 /** Root in a container usually cannot mount. */

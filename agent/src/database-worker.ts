@@ -1,0 +1,4 @@
+/** The entry point of a separate bundle, because loading the whole agent takes longer than checking 100 MB. */
+import { runDatabaseWorker } from './member/data/scan-database.js';
+
+void runDatabaseWorker();
