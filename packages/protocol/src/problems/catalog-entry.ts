@@ -23,6 +23,8 @@ export interface ClusterContext {
   readonly canInstall?: boolean;
   /** The remedy for lost data, if too few other members have data to repair it. */
   readonly recovery?: Action | undefined;
+  /** The rolled-back members to start if the operator does not want a recovery. A single host cannot know them. */
+  readonly releasable?: readonly string[];
 }
 
 export interface ActionContext extends ClusterContext {

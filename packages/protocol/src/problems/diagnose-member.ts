@@ -143,6 +143,7 @@ function detailOf(findings: readonly MemberFinding[]): string {
 
 function reasonOf({ id, member, wait }: MemberFinding): string {
   // These reasons announce a restart, which does not happen if healing is off.
-  if (member.healing !== 'on' && (id === 'etcdStopped' || id === 'etcdHung')) return '';
+  const announcesRestart = id === 'etcdHung' || (id === 'etcdStopped' && wait.cause !== 'askingOthers');
+  if (member.healing !== 'on' && announcesRestart) return '';
   return problemCatalog[id].isBrief ? wait.reason.replace(/; .*/s, '') : wait.reason;
 }

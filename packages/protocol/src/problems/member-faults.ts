@@ -56,7 +56,7 @@ export const dataFaults = {
     cause:
       "the member's raft log is behind its last known position; the disk was restored from a VM snapshot or a copy",
     isBrief: true,
-    actions: (context) => repair(context, 'echo >/run/etcd-agent/cleared && systemctl start etcd'),
+    actions: repairRollback,
   },
   dataOutdated: { cause: "the member's data predates a restore of the cluster", actions: repair },
   dataDiffers: {
@@ -151,6 +151,23 @@ function repair(context: ActionContext, override?: string | number | boolean): A
   return [waitAction('the agent replaces the member, normally within a minute')];
 }
 
+/** Older agents do not report the command. */
+const defaultOverride = 'echo >/run/etcd-agent/cleared && systemctl start --no-block etcd';
+
+function repairRollback(context: ActionContext): Actions {
+  const { releasable, evidence } = context;
+  if (releasable?.length === 0) return repair(context);
+  const [first, startAnyway] = repair(
+    { ...context, hosts: releasable ?? context.hosts },
+    evidence.override ?? defaultOverride,
+  );
+  if (startAnyway === undefined) return [first];
+  if (context.recovery === undefined) return [first, startAnyway];
+  const caution =
+    releasable === undefined ? 'only on the hosts that coordinator status names' : 'on no other host';
+  return [first, { ...startAnyway, text: `${startAnyway.text}   # ${caution}` }];
+}
+
 /** These guards also refuse `member replace`. Another problem has the step that satisfies them. */
 const repairPreconditions: Readonly<Record<string, string>> = {
   quorum: 'its agent reaches a quorum of the other members',
@@ -187,7 +204,15 @@ function start(context: ActionContext): Actions {
   const { coordinator, nodes, blocker, healing } = context;
   if (blocker === 'otherWork') return [waitAction('the agent starts etcd after its defragmentation')];
   if (blocker === 'askingOthers')
-    return [waitAction('the agent starts etcd once the other agents respond, or in at most 5 minutes')];
+    return [
+      waitAction('the agent starts etcd once the other agents respond, or when its wait ends'),
+      ...skipWait(context, 'which can lose acknowledged writes if this disk was restored from a copy'),
+    ];
+  if (blocker === undefined && context.evidence.override !== undefined)
+    return [
+      waitAction('the agent starts etcd after its database check, within a minute'),
+      ...skipWait(context, 'which can serve wrong keys if the database is damaged'),
+    ];
   if (blocker !== 'stoppedByHand')
     return [
       request(context, restart(context)) ?? waitAction('the agent starts etcd, normally within a minute'),
@@ -197,6 +222,12 @@ function start(context: ActionContext): Actions {
     hostCommand(nodes, 'systemctl start --no-block etcd'),
     ...(healing === 'on' ? [conditional('to keep etcd stopped', pause)] : []),
   ];
+}
+
+function skipWait({ hosts, evidence: { override } }: ActionContext, risk: string): Action[] {
+  return override === undefined
+    ? []
+    : [conditional(`to skip the wait, ${risk}`, hostCommand(hosts, String(override)))];
 }
 
 function moveDataAside({ hosts, path }: Pick<ActionContext, 'hosts' | 'path'>): Action {

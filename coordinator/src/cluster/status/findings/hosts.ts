@@ -17,7 +17,7 @@ import { reenrolAdvice } from '../../link/dial-error.js';
 import { type ClusterSummary, namesOf } from '../cluster-summary.js';
 import type { NodeState } from '../node-states.js';
 import { advisedActions } from './actions.js';
-import { isHostDown, isReinstalled, type Outage } from './outage.js';
+import { isAgentPortBlocked, isHostDown, isReinstalled, type Outage } from './outage.js';
 import type { ClusterProblem } from './problem-ids.js';
 
 type Nodes = readonly [NodeState, ...NodeState[]];
@@ -55,6 +55,16 @@ const descriptions = {
       actions: [taskAction([], checkLinkAdvice('this host', namesOf(nodes).join(', ')))],
     };
   },
+  agentPortBlocked: (nodes: Nodes): Description => ({
+    cause: `the host is up, because etcd's client port refuses connections, but a firewall blocks the agent's port ${nodes[0].agentPort}; after a boot, etcd waits up to a minute for the other agents`,
+    actions: [
+      taskAction(namesOf(nodes), `open port ${nodes[0].agentPort} to this host and the other nodes`),
+      conditional(
+        'to see when that wait ends and how to skip it',
+        hostCommand(namesOf(nodes), 'etcd-agent status'),
+      ),
+    ],
+  }),
   agentDown: (nodes: Nodes): Description => ({
     cause: 'etcd-agent is not running, but etcd is',
     actions: startAgents(nodes),
@@ -98,10 +108,12 @@ function hostProblemId(
   if (failure.kind === 'slow') return 'agentUnresponsive';
   if (record?.completedAt !== undefined && isReinstalled(node)) return 'hostReinstalled';
   if (failure.kind === 'notEnrolled' || failure.kind === 'other') return 'agentRejected';
-  const isSilent = (each: NodeState) => each.failure?.kind === 'timeout' || each.failure?.kind === 'noRoute';
+  const isSilent = (each: NodeState) =>
+    (each.failure?.kind === 'timeout' || each.failure?.kind === 'noRoute') && !isAgentPortBlocked(each);
   if (availability === 'unreachable' && nodes.every(isSilent)) return 'clusterUnreachable';
   // Only a timeout lasts long enough for the peers to have noticed that a host went down.
   if (failure.kind === 'timeout' && reachedBy.length > 0) return 'agentUnreachable';
+  if (isAgentPortBlocked(node)) return 'agentPortBlocked';
   if (isHostDown(node)) return 'hostDown';
   return failure.kind === 'refused' ? 'agentDown' : 'agentUnreachable';
 }

@@ -44,6 +44,7 @@ export function findNodeProblems(summary: ClusterSummary): NodeProblems {
     hasQuorum,
     outage: outage.consequence,
     recovery: outage.recovery,
+    ...(outage.releasable && { releasable: outage.releasable }),
   };
   const hosts = [...findIsolatedMembers(summary, outage), ...findHostProblems(summary, outage)];
   const explained = [

@@ -1,10 +1,11 @@
 /** Decides what the failed members mean for clients, and whether only a recovery can restore the quorum. */
 
-import { quorum } from '@etcd-agent/etcd';
+import { isConnectionRefused, quorum } from '@etcd-agent/etcd';
 import { type Action, conditional, type MemberFinding, type Severity } from '@etcd-agent/protocol';
 import { type ClusterSummary, namesOf } from '../cluster-summary.js';
 import type { NodeState } from '../node-states.js';
 import { coordinatorAction } from './actions.js';
+import { releasableMembers } from './rolled-back.js';
 
 export interface Outage {
   /** Of a problem that stops a member. */
@@ -14,6 +15,8 @@ export interface Outage {
   readonly needed: number;
   /** Set if the members that have lost their data cannot be repaired from the others. */
   readonly recovery: Action | undefined;
+  /** See `ClusterContext.releasable`. Set only without a quorum. */
+  readonly releasable?: readonly string[];
   /** The step if the hosts that are down do not return. Empty if every command would refuse. */
   readonly ifHostsAreLost: readonly Action[];
 }
@@ -42,6 +45,7 @@ export function assessOutage(summary: ClusterSummary, faults: readonly MemberFin
   return {
     ...impact,
     recovery: intact.length < needed ? recover : undefined,
+    releasable: releasableMembers(nodes, faults, needed - reachable.length),
     ifHostsAreLost: canRecover ? [conditional(ifLost(missing), recover)] : [],
   };
 }
@@ -95,7 +99,13 @@ function smallClusterRepair(
 export function isHostDown({ failure, endpoint }: NodeState): boolean {
   const isAgentSilent =
     failure?.kind === 'refused' || failure?.kind === 'noRoute' || failure?.kind === 'timeout';
-  return isAgentSilent && !isResponding(endpoint);
+  return isAgentSilent && !isResponding(endpoint) && !isAgentPortBlocked({ failure, endpoint });
+}
+
+/** Only a running host refuses a connection. If its agent were merely stopped, it would refuse that one too. */
+export function isAgentPortBlocked({ failure, endpoint }: Pick<NodeState, 'failure' | 'endpoint'>): boolean {
+  const isRefused = endpoint?.health.kind === 'unhealthy' && isConnectionRefused(endpoint.health.why);
+  return isRefused && (failure?.kind === 'timeout' || failure?.kind === 'noRoute');
 }
 
 export function isReinstalled({ failure, endpoint }: NodeState): boolean {

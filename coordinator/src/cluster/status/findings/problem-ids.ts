@@ -5,6 +5,7 @@ export const coordinatorProblemIds = [
   'agentDown',
   'agentRejected',
   'agentUnreachable',
+  'agentPortBlocked',
   'agentUnresponsive',
   'hostReinstalled',
   'clusterUnreachable',

@@ -1,0 +1,73 @@
+/** Members that wait before their start, or that are kept from starting. */
+import { describe, expect, test } from 'vitest';
+import { type StagedNode, waitOf } from '../../testing/status-facts.js';
+import {
+  diagnosisOf,
+  everyNode,
+  listOf,
+  lost,
+  paused,
+  type Staged,
+  stepsOf,
+  survivor,
+  watch,
+} from './testing/staged.js';
+
+test.each(['timeout', 'noRoute'] as const)(
+  'a firewall is named if the agent ports fail with %s and the client ports refuse connections',
+  (failure) => {
+    const health = { kind: 'unhealthy', why: 'connect ECONNREFUSED 10.0.0.10:2379' };
+    const blocked: StagedNode = { etcd: 'silent', failure, endpoint: { health } };
+    expect(listOf(everyNode(blocked))).toEqual(['agentPortBlocked n0 n1 n2']);
+    expect(stepsOf(everyNode(blocked))).toMatch(/^on n0, n1, n2, open port 2400/);
+    expect(listOf({ ...everyNode(blocked), n2: lost })).toEqual(['hostDown n2', 'agentPortBlocked n0 n1']);
+  },
+);
+
+test.each([{}, paused, watch])('a wait shows its reason, and how to skip it at what risk (%#)', (healing) => {
+  const waits = [waitOf('startEtcd/askingOthers', { override: 'OVERRIDE' })];
+  const waiting: StagedNode = { etcd: 'silent', waits, healing, misses: ['n2'] };
+  const { problems } = diagnosisOf({ n0: waiting, n1: waiting, n2: lost });
+  expect(problems.find(({ id }) => id === 'etcdStopped')).toMatchObject({
+    detail: 'reason for startEtcd',
+    action: { kind: 'none' },
+    alternatives: [
+      {
+        condition: expect.stringContaining('lose acknowledged writes'),
+        hosts: ['n0', 'n1'],
+        command: 'OVERRIDE',
+      },
+    ],
+  });
+});
+
+describe('if a majority was rolled back, recover comes first, and the alternative starts', () => {
+  const view = (ids: string) => ({
+    remembered: [...ids].map((memberId) => ({ memberId, term: '2', index: '1' })),
+  });
+  const reverted = (term: string, index: string, ids = 'abc'): StagedNode => ({
+    etcd: 'silent',
+    waits: [waitOf('rejoinRolledBack/diskBehind', { term, index })],
+    view: view(ids),
+  });
+  const newest = { ...survivor, view: view('xcba') };
+
+  test.each<[string, Staged, string[][]]>([
+    ['only the longer log', { n0: reverted('2', '9'), n1: reverted('2', '10'), n2: newest }, [['n1']]],
+    ['only the later term', { n0: reverted('3', '9'), n1: reverted('2', '10'), n2: newest }, [['n0']]],
+    [
+      'the two newest of three',
+      { n0: reverted('2', '7'), n1: reverted('2', '5'), n2: reverted('2', '6') },
+      [['n0', 'n2']],
+    ],
+    [
+      'none if the memberships differ',
+      { n0: reverted('2', '9', 'xbc'), n1: reverted('2', '10'), n2: newest },
+      [],
+    ],
+  ])('%s', (_, staged, hosts) => {
+    const [problem] = diagnosisOf(staged).problems;
+    expect(problem).toMatchObject({ id: 'diskRolledBack', action: { command: 'coordinator recover' } });
+    expect(problem!.alternatives.map((each) => each.hosts)).toEqual(hosts);
+  });
+});
