@@ -6,19 +6,26 @@
 
 /** Computes the CRC-32C of `bytes`. `seed` is the checksum of the preceding bytes, or 0 for the first chunk. */
 export function crc32c(bytes: Uint8Array, seed: number): number {
+  // In a bundle, the module's constant becomes a variable, which V8 would load and check at each use.
+  const tables = lookupTables;
   let crc = ~seed;
   let at = 0;
-  for (const end = bytes.length - 7; at < end; at += 8) {
-    crc ^= bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
-    crc =
-      tables[0x700 + (crc & 0xff)]! ^
-      tables[0x600 + ((crc >>> 8) & 0xff)]! ^
-      tables[0x500 + ((crc >>> 16) & 0xff)]! ^
-      tables[0x400 + (crc >>> 24)]! ^
-      tables[0x300 + bytes[at + 4]!]! ^
-      tables[0x200 + bytes[at + 5]!]! ^
-      tables[0x100 + bytes[at + 6]!]! ^
-      tables[bytes[at + 7]!]!;
+  // A view costs more than it saves for a short record.
+  if (bytes.length >= 64) {
+    const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    for (const end = bytes.length - 7; at < end; at += 8) {
+      const low = crc ^ words.getInt32(at, true);
+      const high = words.getInt32(at + 4, true);
+      crc =
+        tables[0x700 | (low & 0xff)]! ^
+        tables[0x600 | ((low >> 8) & 0xff)]! ^
+        tables[0x500 | ((low >> 16) & 0xff)]! ^
+        tables[0x400 | ((low >> 24) & 0xff)]! ^
+        tables[0x300 | (high & 0xff)]! ^
+        tables[0x200 | ((high >> 8) & 0xff)]! ^
+        tables[0x100 | ((high >> 16) & 0xff)]! ^
+        tables[(high >> 24) & 0xff]!;
+    }
   }
   for (; at < bytes.length; at++) crc = (crc >>> 8) ^ tables[(crc ^ bytes[at]!) & 0xff]!;
   return ~crc >>> 0;
@@ -28,7 +35,7 @@ export function crc32c(bytes: Uint8Array, seed: number): number {
  * Lookup tables for the slicing-by-8 algorithm: eight tables of 256 entries in one array. Table n holds the CRC of each
  * byte value followed by n zero bytes.
  */
-const tables = makeTables();
+const lookupTables = makeTables();
 
 function makeTables(): Int32Array {
   const result = new Int32Array(8 * 256);

@@ -10,7 +10,9 @@
 
 import { encodeMessage, MalformedDataError, ProtobufFieldReader } from '../protobuf.js';
 import { crc32c } from './crc32c.js';
+import { LastEntries } from './last-entries.js';
 import { isV2Request } from './v2-traces.js';
+import type { RaftEntry } from './wal-entries.js';
 import type { WalRecord } from './wal-record.js';
 import { encodeWalFrame, frameHeadBytes, readFrameHead, readWalRecord, walRecordType } from './wal-record.js';
 
@@ -69,6 +71,13 @@ export class WalTailReader {
       this.stopped = { torn: true, why: 'the WAL has a zero-filled gap followed by more records' };
     }
     if (this.stopped !== 'no') return;
+    const missingBytes = this.neededBytes - this.pendingBytes;
+    // Completing the buffered frame first saves copying the rest of the chunk.
+    if (this.pendingBytes > 0 && chunk.length > missingBytes) {
+      this.feed(chunk.subarray(0, missingBytes));
+      this.feed(chunk.subarray(missingBytes));
+      return;
+    }
     this.pending.push(chunk);
     this.pendingBytes += chunk.length;
     if (this.pendingBytes < this.neededBytes) {
@@ -77,6 +86,7 @@ export class WalTailReader {
     }
     const bytes = this.pending.length === 1 ? chunk : Buffer.concat(this.pending);
     const used = this.readFrames(bytes);
+    this.log.last.detachFrom(bytes);
     this.pending = used < bytes.length ? [new Uint8Array(bytes.subarray(used))] : [];
     this.pendingBytes = bytes.length - used;
     this.offset += used;
@@ -99,6 +109,11 @@ export class WalTailReader {
     this.pendingBytes = 0;
     this.neededBytes = frameHeadBytes;
     this.offset = 0;
+  }
+
+  /** See `LastEntries`. */
+  get lastEntries(): readonly RaftEntry[] {
+    return this.log.last.entries;
   }
 
   /** The membership changes read so far, in index order. */
@@ -225,6 +240,7 @@ class LogEnd {
   private entry: { readonly term: Uint64; readonly index: Uint64 } = { term: 0, index: 0 };
   private snapshot = this.entry;
   private metadata: Buffer | undefined;
+  readonly last = new LastEntries();
   readonly confChanges: ConfChangeEntry[] = [];
   readonly v2Requests: Uint64[] = [];
 
@@ -233,6 +249,7 @@ class LogEnd {
       // Writing an entry replaces all entries at or above its index, so the last entry written is the end of the log.
       const { kind, term, index, proposal } = readEntry(data);
       this.entry = { term, index };
+      this.last.append({ index: Number(index), term: Number(term), type: Number(kind), data: proposal });
       while ((this.confChanges.at(-1)?.index ?? -1) >= index) this.confChanges.pop();
       while ((this.v2Requests.at(-1) ?? -1) >= index) this.v2Requests.pop();
       if (kind === confChangeEntry) this.confChanges.push({ index, data: new Uint8Array(data) });
@@ -241,9 +258,11 @@ class LogEnd {
       const [term, , commit] = firstThree(data);
       this.term = term;
       this.commit = commit;
+      this.last.noteCommit(Number(commit));
     } else if (type === walRecordType.snapshot) {
       const [index, term] = firstThree(data);
       this.snapshot = { term, index };
+      this.last.noteSnapshot(Number(index), Number(term));
     } else if (type === walRecordType.metadata) {
       // Every segment repeats the metadata, so check that it matches the first copy.
       this.metadata ??= Buffer.from(data);
