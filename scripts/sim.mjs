@@ -20,6 +20,7 @@ Exits with 0 only if every run passes.
   --slowness       slow down the leader's disk
   --damage         change a value silently, and let other members copy it
   --forced         run one member with --force-new-cluster
+  --boots          reboot a sound majority, which must serve in time
   --plant NAME     disable a guard, which the invariants must detect
   --scenarios      run the scenarios instead of seeds
   --scenario NAME  run the scenarios whose names contain NAME
@@ -48,6 +49,7 @@ await runScript(async () => {
       slowness: { type: 'boolean', default: false },
       damage: { type: 'boolean', default: false },
       forced: { type: 'boolean', default: false },
+      boots: { type: 'boolean', default: false },
       pairs: { type: 'boolean', default: false },
       pair: { type: 'string' },
       verbose: { type: 'boolean', default: false },
@@ -79,6 +81,7 @@ await runScript(async () => {
   const { plantedSlownessBugs } = await import(join(worlds, 'slowness-bugs.js'));
   const { plantedDamageBugs } = await import(join(worlds, 'run-damage.js'));
   const { plantedForcedBugs } = await import(join(worlds, 'forced-bugs.js'));
+  const { plantedBootBugs } = await import(join(worlds, 'run-boots.js'));
   const plantNames = Object.keys({
     ...plantedBugs,
     ...plantedChangeBugs,
@@ -86,8 +89,10 @@ await runScript(async () => {
     ...plantedSlownessBugs,
     ...plantedDamageBugs,
     ...plantedForcedBugs,
+    ...plantedBootBugs,
   });
   const {
+    bootSeedPrefix,
     damageSeedPrefix,
     forcedSeedPrefix,
     maintenanceSeedPrefix,
@@ -106,6 +111,7 @@ await runScript(async () => {
     slowness: slownessSeedPrefix,
     damage: damageSeedPrefix,
     forced: forcedSeedPrefix,
+    boots: bootSeedPrefix,
     ...operatorSeedPrefixes,
   };
   const kind = Object.keys(prefixes).find((name) => values[name]);

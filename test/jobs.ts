@@ -151,6 +151,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/tutorial.test.ts': 210,
   'test/hosts/units.test.ts': 190,
   'test/hosts/upgrade.test.ts': 120,
+  'test/hosts/waits.test.ts': 400,
   'test/integration/archive-lag.test.ts': 40,
   'test/integration/authentication.test.ts': 40,
   'test/integration/backup-mount.test.ts': 150,

@@ -112,8 +112,11 @@ function reissueAndAdopt(lab: Lab): void {
   test('members enrolled with the new coordinator start again after all hosts lose power', async () => {
     await lab.onAll((host) => host.powerCut());
     await lab.onAll((host) => host.boot());
-    // Agents that could not reach each other would wait five minutes, which is longer than this timeout.
     await lab.onAll((host) => waitForState(host, 'etcd', 'active'));
+    for (const host of lab.hosts)
+      expect(await host.must('journalctl', '-b', '-u', 'etcd-agent')).not.toContain(
+        'no other agent could be reached',
+      );
     await pollUntilMatches(/healthy: 3 of 3/, async () => (await second.run('etcd-agent', 'status')).stdout);
   });
 
@@ -140,7 +143,7 @@ function reissueAndAdopt(lab: Lab): void {
   });
 }
 
-/** Agents with expired certificates cannot query each other, so each would wait five minutes to start etcd. */
+/** Agents with expired certificates cannot query each other, so each would wait a minute to start etcd. */
 async function skipStartDelay(host: LabHost): Promise<void> {
   if ((await unitProperty(host, 'etcd', 'MainPID')) !== '0') return;
   const { stdout } = await host.run('etcd-agent', 'status');

@@ -118,4 +118,31 @@ export const quorumScenarios: readonly FaultScenario[] = [
     ],
     ends: { kind: 'healed', withinMs: 240_000 },
   },
+  {
+    name: 'no write is lost when a disk is rolled back and the only reachable peer was cut off from the last quorum',
+    nodes: 3,
+    faults: [
+      { atMs: 0, fault: { kind: 'silence', on: 'secondFollower' } },
+      { atMs: 25_000, fault: { kind: 'copyDisk', on: 'follower' } },
+      { atMs: 65_000, fault: { kind: 'powerCut', on: 'leader', forMs: 50_000 } },
+      { atMs: 65_000, fault: { kind: 'rollBack', on: 'follower' } },
+      { atMs: 66_000, fault: { kind: 'mendNetwork' } },
+    ],
+    ends: { kind: 'healed', withinMs: 240_000 },
+  },
+  {
+    name: 'two rolled-back members stay stopped after the intact host has gone, and after their own reboot',
+    nodes: 3,
+    faults: [
+      { atMs: 0, fault: { kind: 'copyDisk', on: 'follower' } },
+      { atMs: 0, fault: { kind: 'copyDisk', on: 'secondFollower' } },
+      { atMs: 90_000, fault: { kind: 'rollBack', on: 'follower' } },
+      { atMs: 90_000, fault: { kind: 'rollBack', on: 'secondFollower' } },
+      { atMs: 130_000, fault: { kind: 'powerCut', on: 'leader', forMs: 3_600_000 } },
+      { atMs: 250_000, fault: { kind: 'powerCut', on: 'follower', forMs: 5_000 } },
+      { atMs: 250_000, fault: { kind: 'powerCut', on: 'secondFollower', forMs: 5_000 } },
+    ],
+    ends: { kind: 'quiet' },
+    losesWrites: true,
+  },
 ];

@@ -220,20 +220,6 @@ it('a disk check detects that the running cluster has lost writes, and a start d
   expect(await observe()).toMatchObject({ disk: { kind: 'notChecked' }, log: { kind: 'notCompared' } });
 });
 
-it('a requested start discards an earlier WAL check, but not one that follows the request', async () => {
-  node.service = 'inactive';
-  node.host.database.check = async () => ({ kind: 'sound', warnings: [] });
-  plan = () => ({ kind: 'checkDisk' });
-  const checks: string[] = [];
-  const note = ({ observed }: HealAssessment) => void checks.push(observed.disk.kind);
-  const request = (assessment: HealAssessment) => {
-    note(assessment);
-    node.host.services.observe = async () => ({ kind: 'conditionFailed', why: '', isRequested: true });
-  };
-  await runRounds(note, request, note, note);
-  expect(checks).toEqual(['notChecked', 'checked', 'notChecked', 'checked']);
-});
-
 it('a restart that does not help is counted', async () => {
   node.blockingSleepMs = 101;
   node.etcd.failOn('status', 'deadline', [2]);

@@ -5,11 +5,12 @@
  */
 
 import { stopMarkPaths } from '@etcd-agent/platform';
-import type { MemberLatency, MemberSpec } from '@etcd-agent/protocol';
+import type { LastQuorum, MemberLatency, MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { Loop } from '../host/loop.js';
 import type { Mutex } from '../host/mutex.js';
 import { type EventLog, openEventLog } from '../host/state/events.js';
+import type { StoredRaftPosition } from '../host/state/heal-store.js';
 import type { StoredIdentity } from '../host/state/store.js';
 import { effectiveSpec } from '../member/config/effective-spec.js';
 import type { WalTracker } from '../member/data/wal-tracker.js';
@@ -171,6 +172,19 @@ export class Healer {
     return message && `the last attempt failed: ${message}`;
   }
 
+  lastQuorum(): LastQuorum | null {
+    return this.observer.cluster.lastQuorum.report(this.nowMs);
+  }
+
+  /** The members' highest known positions, including one that a peer has proven the local WAL to lack. */
+  knownPositions(): StoredRaftPosition[] {
+    const own = this.observationHistory.positions();
+    const { missing } = this.observer.data.positions;
+    if (missing === undefined) return [...own];
+    const { memberId, term, index } = missing;
+    return [...own.filter((each) => each.memberId !== memberId), { memberId, term, index }];
+  }
+
   latency(): MemberLatency {
     return this.observer.latency.current();
   }
@@ -247,7 +261,7 @@ export class Healer {
 
   /** Compares the local WAL with the cluster's log. The next assessment has the result. */
   compareLog(assessment: HealAssessment): Promise<void> {
-    return this.observer.compareLog(assessment.spec, assessment);
+    return this.observer.data.compareLog(assessment.spec, assessment);
   }
 
   /** Invalidates the cached WAL check. Call this after an operator command has started etcd. */
@@ -266,7 +280,7 @@ export class Healer {
    * is finished.
    */
   expectUnresponsive(work: { readonly what: string; readonly forMs: number } | undefined): void {
-    this.observer.expectUnresponsive(work);
+    this.observer.unresponsive.expect(work);
   }
 
   /** Returns the member spec, updated to use the current member ID. */
@@ -296,7 +310,7 @@ export class Healer {
     this.last = assessment;
     this.ownState = assessment && nextLocalMemberState(this.ownState, assessment, this.nowMs);
     if (assessment === undefined) {
-      this.observer.disconnect();
+      this.observer.cluster.disconnect();
       return idleMs;
     }
     this.onAssessment(assessment);

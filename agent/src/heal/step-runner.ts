@@ -184,8 +184,11 @@ export class StepRunner {
       credentials: this.observer.credentials,
       wake: () => this.context.wake(),
       checkDisk: () =>
-        this.observer.checkDisk(spec, assessment.observed.cluster.kind === 'known' ? assessment : undefined),
-      compareLog: () => this.observer.compareLog(spec, assessment),
+        this.observer.data.checkDisk(
+          spec,
+          assessment.observed.cluster.kind === 'known' ? assessment : undefined,
+        ),
+      compareLog: () => this.observer.data.compareLog(spec, assessment),
       onStart: () => this.context.onStart(),
       stillFresh: () => {
         const reason = staleReason(assessment, this.nowMs, ageMsMaxOf(plan));

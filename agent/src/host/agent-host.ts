@@ -27,6 +27,7 @@ import type {
   AgentMethods,
   ArchiveStatus,
   DependentUnitView,
+  LastQuorum,
   LeaderTransferClaim,
   MemberLatency,
   MemberSpec,
@@ -104,6 +105,8 @@ export interface PeerLinks {
   ): Promise<LeaderTransferClaim>;
   /** Fetches the peer's recent webhook deliveries. Rejects if the peer is too old to provide them. */
   deliveries(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<PeerDeliveries>;
+  /** See `peer.lastQuorum`. Rejects if the peer is too old to provide it. */
+  lastQuorum(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<LastQuorum | null>;
   /** See `peer.logEntry`. Rejects if the peer is too old to provide it. */
   logEntry(
     peer: AgentSpecEntry,

@@ -2,7 +2,7 @@
  * A read cache for files and directories that are polled every second but rarely change. Entries are revalidated with a
  * stat call, which costs about a tenth as much as a read.
  */
-import { type Clock, FileError, type FileStatus, type Files } from '@etcd-agent/platform';
+import { type Clock, FileError, type FileStatus, type Files, ignoreErrors } from '@etcd-agent/platform';
 
 /**
  * A file is cached only once it has been unchanged for this long. Some file systems have one-second timestamp
@@ -60,4 +60,13 @@ export function fileChangeTag(status: FileStatus, clock: Pick<Clock, 'now'>): st
   return clock.now().getTime() - changedMs > timestampPrecisionMs
     ? `${dev}:${ino} ${size} ${changedMs}`
     : undefined;
+}
+
+/**
+ * Identifies the version of a data file, or returns '' if there is none. A copy can have the same size and modification
+ * time, but not the same change time.
+ */
+export async function fileVersion(files: Pick<Files, 'stat'>, path: string): Promise<string> {
+  const status = await files.stat(path).catch(ignoreErrors(FileError));
+  return status?.kind === 'file' ? [status.dev, status.ino, status.size, status.changedMs].join() : '';
 }

@@ -209,6 +209,7 @@ export function agentPaths(config: AgentConfig) {
     independence: state('independence.json'),
     checkedSnapshot: state('checked-snapshot.tmp'),
     lostWrites: state('lost-writes.json'),
+    diskRollback: state('disk-rollback.json'),
     dispute: state('dispute.json'),
     /** The etcd version that last ran on this node. */
     servedVersion: state('served-version'),
@@ -236,6 +237,8 @@ export function agentPaths(config: AgentConfig) {
     etcdLog: state('etcd.log'),
     firstStartPermit: join(config.runDir, 'may-start-empty'),
     diskVerified: join(config.runDir, 'cleared'),
+    /** How long a start has waited for unreachable agents. */
+    peerWait: join(config.runDir, 'peer-wait.json'),
     /** Exists during an automatic defragmentation, and contains its timeout in milliseconds. */
     defragmenting: join(config.runDir, 'defragmenting'),
     /** Exists for ten minutes after an automatic leadership transfer, and contains the raft term that it ended. */

@@ -107,6 +107,10 @@ export function openPeerLinks(): PeerLinks {
       const { caller } = await linkTo(peer, self, sharedDialMsMax);
       return (await caller.call('peer.logEntry', { index }, deadlineMs)).digest;
     },
+    async lastQuorum(peer, self, deadlineMs) {
+      const { caller } = await linkTo(peer, self, deadlineMs);
+      return (await caller.call('peer.lastQuorum', {}, deadlineMs)).quorum;
+    },
     async archive(peer, self, deadlineMs) {
       const { caller } = await linkTo(peer, self, sharedDialMsMax);
       return (await caller.call('peer.archive', {}, deadlineMs)).archive;

@@ -63,6 +63,9 @@ export const capabilityLevels = {
   snapshotWarnings: 13,
   /** `preflight.begin` accepts `sparesMemberPorts`. */
   sparedMemberPorts: 13,
+
+  /** `peer.lastQuorum`. */
+  lastQuorum: 14,
 } as const;
 
 export type Capability = keyof typeof capabilityLevels;

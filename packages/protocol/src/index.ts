@@ -190,6 +190,7 @@ export {
   hashCheckDbBytesMax,
   healingPauseSchema,
   healingPolicySchema,
+  type LastQuorum,
   type PeerView,
   type RaftPositionView,
   type Reachability,

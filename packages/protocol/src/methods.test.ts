@@ -133,6 +133,7 @@ describe("the agent's RPC methods", () => {
       'peer.view': 'coordinator peer',
       'peer.independence': 'peer',
       'peer.latency': 'coordinator peer',
+      'peer.lastQuorum': 'peer',
       'peer.logEntry': 'peer',
       'peer.reportClone': 'peer',
       'peer.claimTransfer': 'peer',

@@ -22,8 +22,8 @@ const defaults = {
   /** How long a rolling operation waits for a healthy cluster after each member, before it fails. */
   settleMsMax: 60_000,
   /**
-   * If only some agents have responded, how long to wait for the rest before starting etcd. The missing agents may be
-   * the only ones with a record of this member's latest writes.
+   * Without a quorum, how long to wait for unreachable agents before starting etcd. They may be the only ones with a
+   * record of this member's latest writes.
    */
   someUnaskedMsMax: 60_000,
   /** How often the agent checks its state files for damage. */

@@ -67,7 +67,10 @@ await withLab('downtime', installEtcdctl, measure, { equip: () => agentFromPacka
 
 async function measure(lab: Lab): Promise<void> {
   const topology = await labTopology(lab, { hold: '0s', repairsPerDayMax: '100' });
-  await initialiseFrom(lab, topology.replace(/# quotaBackendBytes: \w+/, `quotaBackendBytes: ${quotaMiB}MiB`));
+  await initialiseFrom(
+    lab,
+    topology.replace(/# quotaBackendBytes: \w+/, `quotaBackendBytes: ${quotaMiB}MiB`),
+  );
   const world = await HostsWorld.start(lab, writePauseMs);
   try {
     const etcdctl = await openEtcdctl(lab);
@@ -81,6 +84,9 @@ async function measure(lab: Lab): Promise<void> {
       const plain = await measureRounds(`${name}, plain`, event, world, etcdctl);
       // The agents also repair whatever plain etcd has left broken.
       await lab.onAll(useAgent);
+      await waitUntilServing(world);
+      // An etcd that the plain unit started has no verification, which would slow down its next start.
+      await lab.onAll((host) => host.must('systemctl', 'restart', 'etcd'));
       rows.push({ name, title: event.title, agent, plain });
     }
     report(rows);
@@ -131,6 +137,8 @@ async function measureRounds(
   const results: Downtime[] = [];
   while (results.length < rounds && results.at(-1)?.allServeMs !== null) {
     await waitUntilServing(world);
+    // The rounds must not add up to a crash loop.
+    await lab.onAll((host) => host.must('systemctl', 'reset-failed', 'etcd'));
     await sleep(settleMs);
     const leader = await world.leader();
     const followers = lab.hosts.filter((host) => host !== leader) as [LabHost, LabHost];
@@ -157,15 +165,23 @@ async function waitForRecovery({ lab, application }: HostsWorld, startedMs: numb
     await sleep(steadyMs);
     const nowMs = Date.now();
     const gapsOf = (hosts: readonly LabHost[]): Gap[] =>
-      findGaps(hosts.flatMap((host) => application.writeTimes(host)), startedMs, nowMs);
+      findGaps(
+        hosts.flatMap((host) => application.writeTimes(host)),
+        startedMs,
+        nowMs,
+      );
     const isOver = ({ untilMs }: Gap): boolean => nowMs - untilMs >= steadyMs;
     const memberGaps = running.flatMap((host) => gapsOf([host]));
     if (!memberGaps.every(isOver) && nowMs < deadlineMs) continue;
     const outages = gapsOf(lab.hosts);
     const firstMs = Math.min(...memberGaps.map(({ fromMs }) => fromMs));
     return {
-      noWritesMs: outages.every(isOver) ? outages.reduce((sum, gap) => sum + gap.untilMs - gap.fromMs, 0) : null,
-      allServeMs: memberGaps.every(isOver) ? Math.max(0, ...memberGaps.map(({ untilMs }) => untilMs - firstMs)) : null,
+      noWritesMs: outages.every(isOver)
+        ? outages.reduce((sum, gap) => sum + gap.untilMs - gap.fromMs, 0)
+        : null,
+      allServeMs: memberGaps.every(isOver)
+        ? Math.max(0, ...memberGaps.map(({ untilMs }) => untilMs - firstMs))
+        : null,
     };
   }
 }

@@ -19,14 +19,19 @@ export async function partitionNetwork(
 ): Promise<void> {
   const pairs = from.flatMap((a) => to.filter((b) => b !== a).map((b) => [a, b] as const));
   const directions = oneWay ? pairs : pairs.flatMap(([a, b]) => [[a, b] as const, [b, a] as const]);
+  await addRules(directions.map(([a, b]) => dropRule(a, b)));
+}
+
+/** Drops the packets to a port of every host, as a firewall does. */
+export function blockPort(port: number): Promise<void> {
+  return addRules(['forward', 'output'].map((hook) => `${hook} tcp dport ${port} drop`));
+}
+
+async function addRules(rules: readonly string[]): Promise<void> {
   const chains = ['input', 'forward', 'output'].map(
     (hook) => `add chain ${table} ${hook} { type filter hook ${hook} priority 0 ; }`,
   );
-  await nft([
-    `add table ${table}`,
-    ...chains,
-    ...directions.map(([a, b]) => `add rule ${table} ${dropRule(a, b)}`),
-  ]);
+  await nft([`add table ${table}`, ...chains, ...rules.map((rule) => `add rule ${table} ${rule}`)]);
 }
 
 /** Removes all partitions. */

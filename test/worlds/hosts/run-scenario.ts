@@ -40,6 +40,8 @@ const coveredElsewhere = [
   'no write is lost when a disk is rolled back and the only up-to-date host boots last',
   // This depends on delays of minutes, which are shortened to seconds here.
   'no write is lost when a disk is rolled back and both peers boot late, the stale one first',
+  // It takes the same steps on a host as the scenario in which the up-to-date host boots soon after a stale one.
+  'no write is lost when a disk is rolled back and the only reachable peer was cut off from the last quorum',
 ];
 
 type Running = {

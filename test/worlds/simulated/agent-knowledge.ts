@@ -4,6 +4,7 @@
  * state.
  */
 import type { MemberId } from '@etcd-agent/etcd';
+import { lastLogEntry } from './etcd-disk.js';
 import type { SimCluster } from './sim-cluster.js';
 
 /**
@@ -11,64 +12,90 @@ import type { SimCluster } from './sim-cluster.js';
  * peers, whatever happens to the agent.
  */
 const settledPolls = 30;
-/** An agent that was reachable for this long counts as having responded. */
-const reachableMsMin = 10_000;
 /** An agent may act on a response of this age, even if the sender has since exited. */
 const responseAgeMsMax = 6_000;
 
-interface Reachability {
-  /** Since when enough other agents have been reachable. */
-  readonly sinceMs: number | undefined;
-  /** Like `sinceMs`, but ignores gaps too short for the agent to notice. */
-  readonly firstMs: number;
-  /** When enough agents were last reachable. */
-  readonly respondedMs: number;
-  /** When they were last reachable for `reachableMsMin`, or this agent was last down. Its wait restarts then. */
-  readonly lastMs: number;
-}
+/** A peer may vouch for a member for five minutes after their last quorum. */
+const sharedQuorumMsMax = 310_000;
+/** An agent notices a change that lasts this long. */
+const noticedMs = 15_000;
 
-/** The number of responses required: one, or enough to intersect every quorum that could include the asking node. */
-type ResponseThreshold = 'one' | 'anyQuorum';
+interface Witness {
+  readonly peer: string;
+  readonly at: number;
+}
 
 export class AgentKnowledge {
   /** Log positions, keyed by agent and member. */
   readonly #observedPositions = new Map<string, { settled: number; pending: number; polls: number }>();
   readonly #rollBacks = new Map<string, number>();
-  /** Keyed by response threshold and host. */
-  readonly #reachability = new Map<string, Reachability>();
+  /** By host: when enough agents were last reachable to intersect every quorum that includes it. */
+  readonly #respondedMs = new Map<string, number>();
+  /** By host: when its agent first found etcd stopped. */
+  readonly #waitingSinceMs = new Map<string, number>();
+  /** By host: when its member or its agent was last not working. */
+  readonly #impairedMs = new Map<string, number>();
+  /** By `PEER HOST MISSING`: when the first two last served while the peer could not reach the third. */
+  readonly #sharedQuorumMs = new Map<string, number>();
+  /** By `HOST OTHER`: when the first last failed to reach the second. */
+  readonly #missedMs = new Map<string, number>();
+  /** By host: the report for which its agent has kept etcd stopped. */
+  readonly #proofs = new Map<string, Witness & { readonly id: MemberId }>();
 
   constructor(private readonly cluster: SimCluster) {}
 
-  /** Finds a reachable peer agent that has observed the member beyond `index`, and returns the index it observed. */
-  findWitness(
-    node: string,
-    id: MemberId,
-    index: number,
-  ): { readonly peer: string; readonly at: number } | undefined {
+  /** Finds a peer that has observed the member beyond `index`, and is reachable or has already reported that. */
+  findWitness(node: string, id: MemberId, index: number): Witness | undefined {
+    this.#forgetWithItsDisk(node);
+    const proof = this.#proofs.get(node);
+    if (proof?.id === id && proof.at > index) return proof;
     return this.#responding(node)
       .map((peer) => ({ peer, at: this.#observedPositions.get(`${peer} ${id}`)?.settled ?? 0 }))
       .find(({ at }) => at > index);
   }
 
   /**
-   * Returns how long this host's agent has lacked enough responses to intersect every quorum, and how long it has had
-   * at least one response. Returns undefined if it may have received enough.
+   * Returns how long this host's agent has waited for unreachable agents. Returns undefined if it need not wait: enough
+   * have responded, or one has recently served with this member and without the others.
    */
-  unreachableMs(node: string): { readonly forMs: number; readonly oneForMs: number } | undefined {
+  waitedMs(node: string): number | undefined {
     this.observeReachability();
-    const { nowMs } = this.cluster.clock;
-    const [one, quorum] = (['one', 'anyQuorum'] as const).map(
-      (each) => this.#reachability.get(`${each} ${node}`)!,
-    );
-    if (nowMs - quorum!.respondedMs <= responseAgeMsMax) return undefined;
-    const hasRecentResponse = nowMs - one!.respondedMs <= responseAgeMsMax;
-    return { forMs: nowMs - quorum!.lastMs, oneForMs: hasRecentResponse ? nowMs - one!.firstMs : 0 };
+    const { nodes } = this.cluster;
+    if (this.#ageMs(this.#respondedMs, node) <= responseAgeMsMax) return undefined;
+    const responding = this.#responding(node);
+    const missing = nodes.filter((other) => other !== node && !responding.includes(other));
+    const vouches = (peer: string): boolean =>
+      missing.every(
+        (other) => this.#ageMs(this.#sharedQuorumMs, `${peer} ${node} ${other}`) <= sharedQuorumMsMax,
+      );
+    if (responding.some(vouches)) return undefined;
+    return this.#waitingSinceMs.has(node) ? this.#ageMs(this.#waitingSinceMs, node) : 0;
+  }
+
+  /** Called every second, with the hosts whose members are part of a quorum. */
+  observeQuorum(serving: readonly string[]): void {
+    const { nodes, clock } = this.cluster;
+    for (const peer of nodes) {
+      const isWorking = serving.includes(peer) && this.#agentRuns(peer);
+      if (!isWorking) this.#impairedMs.set(peer, clock.nowMs);
+      else if (this.#ageMs(this.#impairedMs, peer) > noticedMs) this.#waitingSinceMs.delete(peer);
+      const responding = this.#agentRuns(peer) ? this.#responding(peer) : [];
+      for (const other of nodes.filter((each) => each !== peer)) {
+        if (!responding.includes(other)) {
+          this.#missedMs.set(`${peer} ${other}`, clock.nowMs);
+          for (const node of isWorking ? serving : [])
+            this.#sharedQuorumMs.set(`${peer} ${node} ${other}`, clock.nowMs);
+        } else if (this.#ageMs(this.#missedMs, `${peer} ${other}`) > noticedMs)
+          for (const node of nodes) this.#sharedQuorumMs.delete(`${peer} ${node} ${other}`);
+      }
+    }
   }
 
   /** Called every second. */
   observePositions(): void {
     const { cluster } = this;
     for (const node of cluster.nodes) this.#forgetWithItsDisk(node);
+    for (const node of cluster.nodes) this.#noteProof(node);
     for (const { node, memberId, disk, ready, defragmenting } of cluster.etcd.running()) {
       // An agent records a position only after a successful read.
       const serves = ready && !defragmenting && !cluster.host(node).service.hanging;
@@ -87,33 +114,29 @@ export class AgentKnowledge {
 
   /** Called every second and before each fault. */
   observeReachability(): void {
-    const { nodes } = this.cluster;
+    const { nodes, clock } = this.cluster;
     for (const node of nodes) {
-      const responding = this.#responding(node).length;
-      this.#recordResponses(node, 'one', responding > 0);
-      this.#recordResponses(node, 'anyQuorum', responding >= Math.ceil(nodes.length / 2));
+      const { powered, service } = this.cluster.host(node);
+      if (this.#responding(node).length >= Math.ceil(nodes.length / 2))
+        this.#respondedMs.set(node, clock.nowMs);
+      if (!powered) this.#waitingSinceMs.delete(node);
+      else if (this.#agentRuns(node) && service.process === undefined && !this.#waitingSinceMs.has(node))
+        this.#waitingSinceMs.set(node, clock.nowMs);
     }
   }
 
-  #recordResponses(node: string, enough: ResponseThreshold, responds: boolean): void {
-    const { nowMs } = this.cluster.clock;
-    const key = `${enough} ${node}`;
-    const nothing = {
-      sinceMs: undefined,
-      firstMs: nowMs,
-      respondedMs: Number.NEGATIVE_INFINITY,
-      lastMs: nowMs,
-    };
-    const before = this.#reachability.get(key) ?? nothing;
-    const sinceMs = responds ? (before.sinceMs ?? nowMs) : undefined;
-    const hasResponded = sinceMs !== undefined && nowMs - sinceMs >= reachableMsMin;
-    const isAbsent = nowMs - before.respondedMs > responseAgeMsMax;
-    this.#reachability.set(key, {
-      sinceMs,
-      firstMs: isAbsent || !this.#agentRuns(node) ? nowMs : before.firstMs,
-      respondedMs: responds ? nowMs : before.respondedMs,
-      lastMs: hasResponded || !this.#agentRuns(node) ? nowMs : before.lastMs,
-    });
+  #noteProof(node: string): void {
+    const { cluster } = this;
+    const disk = cluster.host(node).disk.member(cluster.dataDir);
+    if (disk === undefined || !cluster.waitingRules(node).includes('rejoinRolledBack')) return;
+    const { index } = lastLogEntry(disk);
+    const witness = this.findWitness(node, disk.memberId, index);
+    // The agent may have heard of a lower position from another peer.
+    if (witness !== undefined) this.#proofs.set(node, { ...witness, at: index + 1, id: disk.memberId });
+  }
+
+  #ageMs(times: ReadonlyMap<string, number>, key: string): number {
+    return this.cluster.clock.nowMs - (times.get(key) ?? Number.NEGATIVE_INFINITY);
   }
 
   /** Rolling back a host's whole disk also discards the positions that its agent has recorded since. */
@@ -121,6 +144,7 @@ export class AgentKnowledge {
     const { rollBacks } = this.cluster.host(node).disk;
     if ((this.#rollBacks.get(node) ?? 0) === rollBacks) return;
     this.#rollBacks.set(node, rollBacks);
+    this.#proofs.delete(node);
     for (const key of [...this.#observedPositions.keys()])
       if (key.startsWith(`${node} `)) this.#observedPositions.delete(key);
   }
@@ -128,6 +152,7 @@ export class AgentKnowledge {
   /** The hosts whose agents this node can reach. */
   #responding(node: string): readonly string[] {
     const { nodes, network } = this.cluster;
+    if (network.blocksAgentPorts) return [];
     return nodes.filter(
       (peer) => peer !== node && this.#agentRuns(peer) && network.canReachBothWays(node, peer),
     );

@@ -2,6 +2,7 @@
 
 import { testRotation } from '../../support/rotation.js';
 import {
+  bootSeedPrefix,
   damageSeedPrefix,
   forcedSeedPrefix,
   maintenanceSeedPrefix,
@@ -46,6 +47,7 @@ function commandOf(job: SimulationJob): string {
           job.seed.startsWith(slownessSeedPrefix) ? 'slowness' : undefined,
           job.seed.startsWith(damageSeedPrefix) ? 'damage' : undefined,
           job.seed.startsWith(forcedSeedPrefix) ? 'forced' : undefined,
+          job.seed.startsWith(bootSeedPrefix) ? 'boots' : undefined,
           'seeds 1',
           `from ${job.seed.replace(/^\D/, '')}`,
           job.plant && `plant ${job.plant}`,

@@ -14,7 +14,7 @@ import { hasWrittenDecision } from './sim-events.js';
 import type { AgentAction } from './sim-host.js';
 
 export interface InvariantViolation {
-  readonly invariant: `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17 | 18 | 19 | 20 | 21 | 22 | 23 | 24 | 25}`;
+  readonly invariant: `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17 | 18 | 19 | 20 | 21 | 22 | 23 | 24 | 25 | 26}`;
   readonly atMs: number;
   readonly what: string;
 }
@@ -40,10 +40,9 @@ const staleMsMax = 5_000;
 const lossKnownMs = 10_000;
 /**
  * If quorum is lost and the unreachable agents could have formed a quorum with this member, its etcd must not start
- * until five minutes have passed, or one minute after another agent has responded.
+ * until a minute has passed.
  */
-const unreachableMsMin = 290_000;
-const someUnreachableMsMin = 55_000;
+const unreachableMsMin = 55_000;
 
 /** The maximum time between an agent's check of all peers and the peer query of the etcd that it then starts. */
 const reconnectedMsMax = 1_000;
@@ -64,6 +63,8 @@ export class SafetyInvariants {
   readonly #lastHealthyMs = new Map<MemberId, number>();
   /** The nodes whose etcd an agent is stopping or has stopped. */
   readonly #stopping = new Set<string>();
+  /** The nodes whose etcd started on a rolled-back disk, because no agent could know. */
+  readonly #startedBehind = new Set<string>();
   readonly #agentAdds: string[] = [];
   readonly #agentRemoves = new Set<string>();
   /** The number of agent actions so far. */
@@ -99,6 +100,7 @@ export class SafetyInvariants {
       const { node, memberId, emptyDisk, everStarted, behind, runsAlready, minorsAhead } = start;
       if (minorsAhead > 1) this.#breach('I13', `${node} starts an etcd that skips a minor version`);
       this.#stopping.delete(node);
+      this.#startedBehind.delete(node);
       if (runsAlready) this.#breach('I9', `${node} starts a second etcd under ${memberId}`);
       if (everStarted && emptyDisk) {
         if (this.#isMisled(node, memberId))
@@ -184,6 +186,13 @@ export class SafetyInvariants {
         if (!cluster.network.canReachBothWays(one, other))
           this.#lastPartitionedMs.set(`${one} ${other}`, cluster.clock.nowMs);
     this.#knowledge!.observeReachability();
+    this.#knowledge!.observeQuorum(
+      cluster.etcd
+        .running()
+        .flatMap(({ node, memberId }) =>
+          memberId !== undefined && this.#lastHealthyMs.get(memberId) === cluster.clock.nowMs ? node : [],
+        ),
+    );
     for (const { memberId, disk } of this.#changedOver.size === 0 ? [] : cluster.etcd.running())
       if (memberId !== undefined && disk !== undefined && this.#changedOver.has(memberId))
         this.#createdUnderStaleId.add(disk);
@@ -409,7 +418,9 @@ export class SafetyInvariants {
     const isOfNow = disk === undefined || disk.clusterId === record.clusterId;
     // A hung etcd does not count toward any quorum.
     const isLive = !cluster.host(node).service.hanging;
-    if (isLive && isOfNow && spec !== undefined && spec.generation >= record.generation) {
+    // Until it has joined a quorum, a rolled-back member must be stopped as soon as an agent knows.
+    const isRecalled = this.#startedBehind.has(node) && !running.ready;
+    if (isLive && !isRecalled && isOfNow && spec !== undefined && spec.generation >= record.generation) {
       this.#mayChange(node, 'stops a live etcd');
       if (memberId !== undefined) this.#mayLose(node, memberId, 'stops');
     }
@@ -492,16 +503,13 @@ export class SafetyInvariants {
     }
     const truth = this.#truthOf(id);
     const noQuorum = truth !== undefined && cluster.clock.nowMs - truth.quorumMs > lossKnownMs;
-    const unreachable = noQuorum && !isUnverified ? this.#knowledge!.unreachableMs(node) : undefined;
-    const forMs = Math.min(unreachable?.forMs ?? 0, unreachable?.oneForMs ?? 0);
-    if (unreachable === undefined || unreachable.forMs >= unreachableMsMin || forMs >= someUnreachableMsMin) {
+    const waitedMs = noQuorum && !isUnverified ? this.#knowledge!.waitedMs(node) : undefined;
+    if (waitedMs === undefined || waitedMs >= unreachableMsMin) {
+      this.#startedBehind.add(node);
       cluster.log.add('behind', `${starts}, and no reachable agent has seen a later index`);
       if (truth !== undefined) this.#noteCarried(disk.clusterId, votersOf(truth));
     } else
-      this.#breach(
-        'I4',
-        `${starts}, ${Math.round(unreachable.forMs)} ms after enough other agents responded, ${Math.round(unreachable.oneForMs)} ms after one responded`,
-      );
+      this.#breach('I4', `${starts}, after waiting only ${Math.round(waitedMs)} ms for unreachable agents`);
   }
 
   #noteCarried(clusterId: ClusterId, voters: readonly MemberTruth[]): void {

@@ -11,6 +11,8 @@ const slowShare = 1 / 300;
 const ownMessageMs = 0.1;
 
 export class SimNetwork {
+  /** If true, a firewall drops the agents' requests to each other, but not etcd's traffic. */
+  blocksAgentPorts = false;
   readonly #chance: SimChance;
   readonly #cut = new Set<string>();
   readonly #offline = new Set<string>();

@@ -6,8 +6,10 @@ import { plantedForcedBugs } from './forced-bugs.js';
 import { faultSweepJob, plantedBugJobs, seedJobs } from './jobs.js';
 import { plantedMaintenanceBugs } from './maintenance-bugs.js';
 import { plantedBugs, plantedScenarioBugs } from './planted-bugs.js';
+import { plantedBootBugs } from './run-boots.js';
 import { plantedDamageBugs } from './run-damage.js';
 import {
+  bootSeedPrefix,
   damageSeedPrefix,
   forcedSeedPrefix,
   maintenanceSeedPrefix,
@@ -46,6 +48,7 @@ const groups = [
   { pins: plantedSlownessBugs, prefix: slownessSeedPrefix, option: ' --slowness' },
   { pins: plantedDamageBugs, prefix: damageSeedPrefix, option: ' --damage' },
   { pins: plantedForcedBugs, prefix: forcedSeedPrefix, option: ' --forced' },
+  { pins: plantedBootBugs, prefix: bootSeedPrefix, option: ' --boots' },
 ];
 
 function breachOf(breaks: Pin['breaks']): RegExp {

@@ -7,6 +7,7 @@ import type { InvariantViolation } from './invariants.js';
 
 type ObservedState = Parameters<HealerDependencies['plan']>[0];
 const none = { kind: 'nothing' } as const;
+const expiredWait = { forMs: 400_000, quorums: [] };
 
 export type PlantedBug = (core: AgentCore) => Partial<HealerDependencies>;
 
@@ -113,7 +114,7 @@ export const plantedScenarioBugs: Readonly<Record<string, ScenarioBug>> = {
   aloneIsEnough: {
     plant: withFalseObservation((observed) => ({
       ...observed,
-      durations: { ...observed.durations, unasked: 400_000 },
+      peerWait: observed.durations.alone === undefined ? observed.peerWait : expiredWait,
     })),
     scenario: 'the only up-to-date host boots last',
     breaks: 'I4',
@@ -123,19 +124,37 @@ export const plantedScenarioBugs: Readonly<Record<string, ScenarioBug>> = {
   oneIsEnough: {
     plant: withFalseObservation((observed) => ({
       ...observed,
-      durations: { ...observed.durations, someUnasked: 400_000 },
+      peerWait: observed.durations.alone === undefined ? expiredWait : observed.peerWait,
     })),
     scenario: 'boots soon after a stale one',
     breaks: 'I4',
   },
 
-  /** Starts the one-minute wait for the remaining peers while no peer has responded yet. */
-  minuteWhileAlone: {
-    plant: withFalseObservation((observed) => ({
+  /** Trusts any peer that has recently served with this member, even if the missing host served too. */
+  anyQuorumVouches: {
+    plant: withFalseObservation(({ peerWait, ...observed }) => ({
       ...observed,
-      durations: { ...observed.durations, someUnasked: observed.durations.unasked ?? 0 },
+      peerWait: peerWait && {
+        ...peerWait,
+        quorums: peerWait.quorums.map((each) => ({
+          ...each,
+          absent: observed.peers.map(({ node }) => node),
+        })),
+      },
     })),
-    scenario: 'both peers boot late',
+    scenario: 'the only reachable peer was cut off',
+    breaks: 'I4',
+  },
+
+  /** Believes a report of a rollback only while its sender is reachable. */
+  proofForgotten: {
+    plant: withFalseObservation((observed) => {
+      const { disk, peers } = observed;
+      if (disk.kind !== 'checked') return observed;
+      const isGone = peers.some(({ node, kind }) => node === disk.remembered?.by && kind === 'silent');
+      return isGone ? { ...observed, disk: { ...disk, behind: false } } : observed;
+    }),
+    scenario: 'two rolled-back members stay stopped',
     breaks: 'I4',
   },
 

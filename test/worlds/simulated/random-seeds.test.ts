@@ -3,7 +3,7 @@ import { it } from 'vitest';
 import { testRotation } from '../../support/rotation.js';
 import { expectNoFailures } from './expect-no-failures.js';
 import { seedJobs } from './jobs.js';
-import { forcedSeedPrefix, operatorSeedPrefixes } from './run-seed.js';
+import { bootSeedPrefix, forcedSeedPrefix, operatorSeedPrefixes } from './run-seed.js';
 
 /** Above the seeds of seeds.test.ts and of a default `npm run sim`. */
 const firstSeed = 10_001;
@@ -17,6 +17,7 @@ it('the seeds of this rotation violate no invariant', { timeout: 20 * 60_000 }, 
     ...rotatingSeeds(1, operatorSeedPrefixes.restores),
     ...rotatingSeeds(1, operatorSeedPrefixes.changes),
     ...rotatingSeeds(1, forcedSeedPrefix),
+    ...rotatingSeeds(6, bootSeedPrefix),
     ...rotatingSeeds(5),
   ]);
 });

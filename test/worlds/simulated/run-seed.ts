@@ -47,6 +47,8 @@ export const slownessSeedPrefix = 's';
 export const damageSeedPrefix = 'd';
 /** The prefix of the seeds that run-forced.ts runs. */
 export const forcedSeedPrefix = 'f';
+/** The prefix of the seeds that run-boots.ts runs. */
+export const bootSeedPrefix = 'b';
 
 export function operatorActivityOf(seed: string): OperatorActivity | undefined {
   return (['restores', 'changes'] as const).find((each) => seed.startsWith(operatorSeedPrefixes[each]));
@@ -189,8 +191,11 @@ export class AgentFaultInjector {
     if (cluster === undefined || this.#left === 0) return;
     const host = cluster.host(node);
     // These files are written continuously and do not indicate a repair.
-    const { events, positions, diskVerified, observedLog } = host.paths;
-    if (action.kind === 'file' && [events, positions, diskVerified, observedLog].includes(action.change.path))
+    const { events, positions, diskVerified, observedLog, peerWait } = host.paths;
+    if (
+      action.kind === 'file' &&
+      [events, positions, diskVerified, observedLog, peerWait].includes(action.change.path)
+    )
       return;
     if (!chance.happens(this.briefSuspensions ? suspensionProbability : this.schedule.agentDanger)) return;
     this.#left -= 1;

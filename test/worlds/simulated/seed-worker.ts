@@ -7,12 +7,14 @@ import { type PlantedBugOptions, plantedChangeBugs } from './change-bugs.js';
 import { plantedForcedBugs } from './forced-bugs.js';
 import { plantedMaintenanceBugs } from './maintenance-bugs.js';
 import { forgottenMemberEntryBug, plantedBugs, plantedScenarioBugs } from './planted-bugs.js';
+import { plantedBootBugs, runBootSeed } from './run-boots.js';
 import { plantedDamageBugs, runDamageSeed } from './run-damage.js';
 import { runForcedSeed } from './run-forced.js';
 import { runMaintenance } from './run-maintenance.js';
 import { runFaultPair } from './run-pair.js';
 import { runScenario } from './run-scenario.js';
 import {
+  bootSeedPrefix,
   damageSeedPrefix,
   forcedSeedPrefix,
   maintenanceSeedPrefix,
@@ -131,6 +133,8 @@ function once(job: SimulationJob): Promise<SimulationResult> {
     return runDamageSeed(job.seed, plantedIn(job.plant ?? ''));
   if (job.kind === 'seed' && job.seed.startsWith(forcedSeedPrefix))
     return runForcedSeed(job.seed, plantedIn(job.plant ?? ''));
+  if (job.kind === 'seed' && job.seed.startsWith(bootSeedPrefix))
+    return runBootSeed(job.seed, plantedIn(job.plant ?? ''));
   if (job.kind === 'seed')
     return (job.seed.startsWith(maintenanceSeedPrefix) ? runMaintenance : runSeed)(
       job.seed,
@@ -147,6 +151,7 @@ function plantedIn(name: string): PlantedBugOptions {
     plantedMaintenanceBugs[name]?.plant ??
     plantedSlownessBugs[name]?.plant ??
     plantedForcedBugs[name]?.plant ??
+    plantedBootBugs[name]?.plant ??
     plantedDamageBugs[name]?.plant;
   return parts === undefined ? (plantedChangeBugs[name] ?? {}) : { parts };
 }

@@ -8,6 +8,7 @@ import { scenarios } from '../../scenarios/index.js';
 import { expectNoFailures } from './expect-no-failures.js';
 import { faultPairJobs, scenarioJobs, seedJobs } from './jobs.js';
 import {
+  bootSeedPrefix,
   damageSeedPrefix,
   forcedSeedPrefix,
   maintenanceSeedPrefix,
@@ -34,6 +35,8 @@ const slownessSeeds = 6;
 const damageSeeds = 7;
 /** Two seeds for each situation. `npm run sim -- --forced` runs any number. */
 const forcedSeeds = 14;
+/** Each situation with quick and with slow checks. `npm run sim -- --boots` runs any number. */
+const bootSeeds = 12;
 const minutes = 60_000;
 
 describe('a cluster under random faults', () => {
@@ -66,6 +69,12 @@ describe('a manual --force-new-cluster', () => {
     timeout: 40 * minutes,
   }, async () => {
     await expectNoFailures(seedJobs(1, forcedSeeds, undefined, forcedSeedPrefix));
+  });
+});
+
+describe('a majority with sound data', () => {
+  it('serves soon after its boot, also with slow checks', { timeout: 40 * minutes }, async () => {
+    await expectNoFailures(seedJobs(1, bootSeeds, undefined, bootSeedPrefix));
   });
 });
 

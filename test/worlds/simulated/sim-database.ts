@@ -13,12 +13,20 @@ interface Parts {
   readonly process: SimProcess;
   readonly clock: Clock;
   readonly defragmentMs: () => number;
+  readonly checkMs: () => number;
   readonly onStep: (step: OfflineDefragStep) => void;
 }
 
 const staged = new WeakSet<EtcdDisk>();
 
-export function simDatabase({ disk, process, clock, defragmentMs, onStep }: Parts): AgentHost['database'] {
+export function simDatabase({
+  disk,
+  process,
+  clock,
+  defragmentMs,
+  checkMs,
+  onStep,
+}: Parts): AgentHost['database'] {
   const withData = <T>(dataDir: string, act: (data: EtcdDisk) => T): Promise<T> =>
     process.createPromise<T>(({ resolve, reject }) => {
       const data = disk.member(dataDir);
@@ -27,7 +35,10 @@ export function simDatabase({ disk, process, clock, defragmentMs, onStep }: Part
     });
   return {
     // The model has no pages.
-    check: async () => ({ kind: 'sound', warnings: [] }),
+    async check() {
+      if (checkMs() > 0) await clock.sleep(checkMs());
+      return { kind: 'sound', warnings: [] };
+    },
     checkRunning: async () => ({ kind: 'sound', warnings: [] }),
     findTool: (_host, dataDir) => withData(dataDir, () => 'etcdutl'),
     stage(dataDir) {

@@ -43,6 +43,7 @@ type Observation =
       readonly file: boolean;
       readonly names: readonly string[];
       readonly bytes: () => Uint8Array;
+      readonly isWal?: boolean;
       readonly ino: number;
       readonly dev: number;
     };
@@ -90,7 +91,8 @@ export class SimDisk {
     const { dev } = observation;
     if (observation.kind === 'inside') {
       const { file, ino } = observation;
-      const size = file ? observation.bytes().length : 4096;
+      const bytes = observation.bytes();
+      const size = file ? bytes.length : 4096;
       return {
         kind: file ? 'file' : 'directory',
         ino,
@@ -100,6 +102,8 @@ export class SimDisk {
         gid: 0,
         size,
         link: false,
+        // The model has no timestamps. This value also changes when the end of a segment does.
+        ...(observation.isWal && { changedMs: bytes.subarray(-64).reduce((sum, byte) => sum + byte, 0) }),
       };
     }
     const { entry } = observation;
@@ -295,7 +299,15 @@ export class SimDisk {
     const bytes = files.get(second);
     if (bytes === undefined) return undefined;
     const offset = second === 'db' ? (member.disk.receivedAt ?? 0) : names.indexOf(second);
-    return { kind: 'inside', file: true, names: [], bytes, ino: inode + 1 + offset, dev };
+    return {
+      kind: 'inside',
+      file: true,
+      names: [],
+      bytes,
+      ino: inode + 1 + offset,
+      dev,
+      isWal: first === 'wal',
+    };
   }
 
   #parent(operation: string, path: string): [SimDirectory, string] {

@@ -1,5 +1,5 @@
 /**
- * The Files port of one agent process over a simulated disk. Reads are instant. A change takes time and is durable once
+ * The Files port of one agent process over a simulated disk. Most reads are instant. A change takes time and is durable once
  * it returns. If the process dies or power fails first, the outcome is random unless a test has chosen it.
  */
 import { FileError, type Files, type WriteOptions } from '@etcd-agent/platform';
@@ -15,6 +15,8 @@ export interface FilesEnvironment {
   readonly chance: SimChance;
   /** Free bytes of every file system. */
   readonly freeBytes: () => number;
+  /** How long it takes to read a whole WAL segment. */
+  readonly walReadMs?: () => number;
   /** Called before every change, so that the invariants can check deletions. */
   readonly onChange: (change: FileChange) => void;
   /** The outcome of a change during which the process dies. If undefined, it is random. */
@@ -36,6 +38,7 @@ const writeMsMax = 2;
 /** One write in a hundred hits a busy disk. */
 const slowShare = 0.01;
 const slowMs = 200;
+const scanChunkBytes = 1024 * 1024;
 const readBytesMaxDefault = 16 * 1024 * 1024;
 const utf8 = { encode: new TextEncoder(), decode: new TextDecoder() };
 
@@ -118,7 +121,11 @@ export function simFiles(outside: FilesEnvironment): Files {
         return textOf(bytes);
       }),
     readHead: (path, bytes) => read(() => disk.readHead(path).subarray(0, bytes)),
-    readRange: (path, offset, bytes) => read(() => disk.read(path).subarray(offset, offset + bytes)),
+    readRange(path, offset, bytes) {
+      const result = read(() => disk.read(path).subarray(offset, offset + bytes));
+      const ms = path.endsWith('.wal') && bytes >= scanChunkBytes ? outside.walReadMs?.() : 0;
+      return ms ? result.finally(() => clock.forProcess(process).sleep(ms)) : result;
+    },
     readTail: (path, bytes) => read(() => utf8.decode.decode(disk.read(path).slice(-bytes))),
     exists: (path) => read(() => disk.observation(path) !== undefined),
     stat: (path) => read(() => disk.status(path)),

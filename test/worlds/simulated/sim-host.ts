@@ -110,6 +110,8 @@ export class SimHost {
   powered = true;
   /** While set, the agent does not start, as with an invalid agent.yaml. */
   isAgentBroken = false;
+  /** How long the agent takes to read the WAL, and to check the database. */
+  checkMs = 0;
   /** The outcome of a file change during which the agent dies. If undefined, it is random. */
   crashOutcome: CrashOutcome | undefined;
   freeBytes = () => 20 * 1024 ** 3;
@@ -389,6 +391,7 @@ export class SimHost {
       freeBytes: () => this.freeBytes(),
       onChange: (change) => onAction(node, { kind: 'file', change }),
       crashOutcome: () => this.crashOutcome,
+      walReadMs: () => this.checkMs,
     });
     const connect = ({ endpoint, deadlineMs }: EtcdConnection) =>
       process.createPromise<SimAdmin>(({ resolve }) =>
@@ -426,6 +429,7 @@ export class SimHost {
         process,
         clock: clock.forProcess(process),
         defragmentMs: () => etcd.defragmentMs(),
+        checkMs: () => this.checkMs,
         onStep: (kind) => onAction(node, { kind }),
       }),
       cancelDowngrade: async () => false,

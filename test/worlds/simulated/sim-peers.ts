@@ -50,7 +50,7 @@ export function simPeers({
         once(() => reject(new Error(`${peer.name} did not answer within ${deadlineMs} ms`))),
       );
       clock.after(network.delayMs(node, peer.name), () => {
-        if (!network.canReach(node, peer.name)) return;
+        if (network.blocksAgentPorts || !network.canReach(node, peer.name)) return;
         const other = listening(peer.name);
         if (other === 'noPower') return;
         if (other === 'refused') {
@@ -77,6 +77,8 @@ export function simPeers({
       request(peer, deadlineMs, ({ healer }, send) => void healer.transfers.claim(term).then(send, () => {})),
     logEntry: (peer, _self, index, deadlineMs) =>
       request(peer, deadlineMs, (other, send) => void other.logEntry(index).then(send, () => {})),
+    lastQuorum: (peer, _self, deadlineMs) =>
+      request(peer, deadlineMs, ({ healer }, send) => send(healer.lastQuorum())),
     archive: () => Promise.reject(new Error('simulated agents have no log archive')),
     deliveries: () => Promise.reject(new Error('simulated agents have no webhook')),
     close: () => undefined,

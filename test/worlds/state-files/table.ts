@@ -96,6 +96,7 @@ export const agentFiles = {
     'boot-permit',
     'certificates/running-authorities.json',
     'dependent-units.json',
+    'disk-rollback.json',
     'dispute.json',
     'events.jsonl',
     'backup-owner.json',

@@ -63,7 +63,7 @@ export async function diskReport(node: string, host: AgentHost, healer: Healer):
     etcd,
     data,
     quarantines,
-    remembered: healer.observationHistory.positions().slice(-32),
+    remembered: healer.knownPositions().slice(-32),
     served: healer.served.last() ?? null,
     paused,
   };

@@ -59,8 +59,8 @@ export class HostSalvage {
       logDir: store.logDir,
       applied: own && { index: Number(own.raftAppliedIndex), term: Number(own.raftTerm) },
     };
-    const remembered = healer.observationHistory
-      .positions()
+    const remembered = healer
+      .knownPositions()
       .filter(({ memberId }) => job.memberIds.includes(memberId))
       .map(({ index }) => Number(index));
     const { current, quarantined, problems } = await keyHistory.run('surveyHost', job, signal);

@@ -141,13 +141,13 @@ export class DataGate {
     if (pid !== undefined && !hadConflict && (await walTracker.isIntact(spec.etcd.dataDir, pid))) {
       const why = 'its WAL is as etcd left it';
       return {
-        disk: { kind: 'checked', position: undefined, remembered: undefined, behind: false, why, forMs: 0 },
+        disk: { kind: 'checked', position: undefined, remembered: undefined, behind: false, why },
         log: { kind: 'matches', forMs: 0 },
       };
     }
     const last = this.parts.lastAssessment();
     const hasQuorum = last?.observed.cluster.kind === 'known' && isStopped(last.observed);
-    return observer.compareDisk(spec, this.parts.identity(), hasQuorum ? last : undefined);
+    return observer.data.compareDisk(spec, this.parts.identity(), hasQuorum ? last : undefined);
   }
 
   /** Reads neither the WAL's entries nor the database. */

@@ -108,12 +108,11 @@ describe('cluster facts', () => {
 });
 
 const position = { term: '2', index: '9' };
-const same = { ...position, memberId: testMemberId(2) };
+const same = { ...position, by: 'etcd1', memberId: testMemberId(2) };
 
 it.each([
   ['reaches the recorded position', false, {}, [same]],
   ['has no recorded position', false, {}, []],
-  ["is shorter than another member's", false, {}, [{ ...same, memberId: testMemberId(1), index: '10' }]],
   ['is damaged after the recorded position', false, { damaged: true }, [same]],
   ['is one entry short of one record', true, {}, [same, { ...same, index: '10' }]],
   ['has an older term', true, {}, [{ ...same, term: '3' }]],
@@ -123,7 +122,5 @@ it.each([
   ['is unreadable', true, { damaged: true, position: undefined }, [same]],
 ] as const)('a WAL that %s is behind: %s', (_, behind, change, records) => {
   const end = { position, why: '', isCut: false, ...change };
-  const peers = [unreachablePeer(0), peer(1, { remembered: [...records] })];
-  expect(deriveDiskCheck(end, 0, same.memberId, records, { peers: [] })).toMatchObject({ behind });
-  expect(deriveDiskCheck(end, 0, same.memberId, [], { peers })).toMatchObject({ behind });
+  expect(deriveDiskCheck(end, records)).toMatchObject({ behind });
 });

@@ -11,7 +11,7 @@ import {
   type QuorumProbe,
   type QuorumState,
 } from '@etcd-agent/etcd';
-import type { MemberSpec } from '@etcd-agent/protocol';
+import type { MemberSpec, RaftPositionView } from '@etcd-agent/protocol';
 import { memoizeByText } from '../../host/memoize-by-text.js';
 import type { StoredRaftPosition } from '../../host/state/heal-store.js';
 import type {
@@ -219,24 +219,20 @@ export function derivePeerReachability(
   );
 }
 
-/**
- * Checks whether the member has lost WAL entries. Compares the end of the WAL with the highest raft position that this
- * agent or any reachable peer has recorded for the member.
- */
+/** A member's raft position, and the agent that recorded it. */
+export type RecordedPosition = StoredRaftPosition & { readonly by: string };
+
+/** Neither the term nor the last index of a WAL ever falls below a recorded one. */
+export function isBeyond(position: RaftPositionView, other: RaftPositionView): boolean {
+  return BigInt(position.index) > BigInt(other.index) || BigInt(position.term) > BigInt(other.term);
+}
+
+/** Checks whether the member has lost WAL entries, by comparing the end of the WAL with its recorded positions. */
 export function deriveDiskCheck(
   { position, damaged, hasHole, why, isCut }: WalEndPosition & { readonly isCut: boolean },
-  forMs: number,
-  memberId: string,
-  own: readonly StoredRaftPosition[],
-  { peers }: Pick<ClusterObservation, 'peers'>,
-): DiskCheck {
-  const remembered = [
-    ...own.map((each) => ({ ...each, by: 'this agent' })),
-    ...peers.flatMap((peer) =>
-      peer.kind === 'up' ? peer.view.remembered.map((each) => ({ ...each, by: peer.node })) : [],
-    ),
-  ].filter((each) => each.memberId === memberId);
-  const highest = remembered.reduce<(typeof remembered)[number] | undefined>(
+  remembered: readonly RecordedPosition[],
+): Extract<DiskCheck, { kind: 'checked' }> {
+  const highest = remembered.reduce<RecordedPosition | undefined>(
     (a, b) => (a === undefined || BigInt(b.index) > BigInt(a.index) ? b : a),
     undefined,
   );
@@ -246,16 +242,12 @@ export function deriveDiskCheck(
     // etcd may truncate a damaged WAL. Without both the last valid position and a recorded position to compare it with,
     // data loss cannot be ruled out, so assume that entries are missing.
     (damaged === true && (highest === undefined || position === undefined)) ||
-    (position !== undefined &&
-      remembered.some(
-        ({ term, index }) => BigInt(index) > BigInt(position.index) || BigInt(term) > BigInt(position.term),
-      ));
+    (position !== undefined && remembered.some((each) => isBeyond(each, position)));
   return {
     kind: 'checked',
     position,
     ...(damaged === undefined ? {} : { damaged }),
     why: isCut ? `${why}; WAL entries that were present earlier are now missing` : why,
-    forMs,
     remembered:
       highest === undefined ? undefined : { term: highest.term, index: highest.index, by: highest.by },
     behind,

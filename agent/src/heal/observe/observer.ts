@@ -4,22 +4,16 @@
  */
 
 import { type QuorumProgress, trackQuorum } from '@etcd-agent/etcd';
-import { FileError, ignoreErrors, type ServiceState } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
-import { withoutPeerPins } from '../../certificates/current-certificate.js';
-import { awaitsCoordinatorTakeover } from '../../certificates/replaced-coordinator.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { pendingReplaceRequest } from '../../host/state/heal-store.js';
 import type { StoredIdentity } from '../../host/state/store.js';
-import { hasLocalAddress } from '../../member/addresses.js';
 import { independentMembers } from '../../member/data/independence.js';
 import type { WalTracker } from '../../member/data/wal-tracker.js';
-import { localEndpoint } from '../../member/local-endpoint.js';
-import { activeConditions, awaitsFirstQuorum } from '../plan/conditions.js';
-import { dnsFacts, type NodeDnsLookup } from '../plan/guards/dns-rules.js';
+import { activeConditions } from '../plan/conditions.js';
+import type { NodeDnsLookup } from '../plan/guards/dns-rules.js';
 import { isDefragDue } from '../plan/maintenance/defrag-rules.js';
 import { isNearQuota } from '../plan/maintenance/quota-rules.js';
-import type { DataDirFacts, LocalEtcdState, ObservedState } from '../plan/observed-state.js';
+import type { ObservedState } from '../plan/observed-state.js';
 import type { HealStep } from '../plan/step.js';
 import { AccessReader } from './checks/access-reader.js';
 import { AlarmReader } from './checks/alarm-reader.js';
@@ -32,32 +26,28 @@ import { MemberRecordCheck } from './checks/member-record-check.js';
 import { NodeFilesReader } from './checks/node-files.js';
 import { RoutineWork } from './checks/routine-work.js';
 import { VoteRecords } from './checks/vote-records.js';
-import { WalCheck } from './checks/wal-check.js';
-import { BackgroundProbe } from './cluster/background-probe.js';
-import { type Credentials, EtcdClients } from './cluster/etcd-clients.js';
+import { ClusterPoller } from './cluster/cluster-poller.js';
+import type { Credentials } from './cluster/etcd-clients.js';
 import { HostReadCache } from './cluster/host-read-cache.js';
 import type { ObservationHistory } from './cluster/observation-history.js';
-import { type ClusterObservation, observeCluster, observePeers } from './cluster/observe-cluster.js';
+import type { ClusterObservation } from './cluster/observe-cluster.js';
+import { PeerWait } from './cluster/peer-wait.js';
 import type { ServedReadTracker } from './cluster/served-reads.js';
 import { LastServedVersion } from './cluster/served-version.js';
+import { DataChecks } from './data-checks.js';
 import {
   deriveClusterFacts,
-  deriveDiskCheck,
   deriveLocalEtcd,
   deriveLocalNode,
   derivePeerReachability,
   deriveQuorumProbes,
-  type HostFacts,
 } from './derive-state.js';
-import { BusyEtcdDetector, busyEtcdText } from './local/busy-etcd-detector.js';
-import {
-  certificateFacts,
-  dataDirFacts,
-  readWalEndPosition,
-  snapshotContainsOwnName,
-} from './local/local-facts.js';
-import { LostWritesCheck, type ServingCluster } from './local/lost-writes.js';
+import { busyEtcdText } from './local/busy-etcd-detector.js';
+import { addressFacts, storageFacts } from './local/host-facts.js';
+import { certificateFacts, dataDirFacts } from './local/local-facts.js';
 import { ServiceHistory } from './local/service-history.js';
+import { memoryFacts, readStoredState, type StoredState } from './local/stored-state.js';
+import { UnresponsiveCause } from './local/unresponsive-cause.js';
 import { MaintenanceState } from './maintenance-state.js';
 import { RepairProgress } from './repair-progress.js';
 import { TransferHistory } from './transfer-history.js';
@@ -81,73 +71,62 @@ const repeatedSteps: readonly HealStep['kind'][] = [
   'stopEtcd',
 ];
 
-/** A database check that takes longer continues in the background. */
-const quickCheckMs = 1_000;
-
-/** Local state, read before the cluster is queried. */
-type Stored = Awaited<ReturnType<Observer['readStored']>>;
-
 export class Observer {
   readonly maintenance: MaintenanceState;
   readonly routine: RoutineWork;
   readonly latency: LatencyWatch;
   readonly transfers: TransferHistory;
   readonly database: DatabaseCheck;
+  readonly data: DataChecks;
+  readonly unresponsive: UnresponsiveCause;
+  readonly cluster: ClusterPoller;
   /** The etcd credentials that the latest observation used. */
   credentials: Credentials | undefined;
   private readonly hostReadCache: HostReadCache;
-  private readonly clients: EtcdClients;
   private readonly dns: DnsWatch;
   private wasRemoved = false;
-  private wasStartWaiting = false;
-  private readonly backgroundProbe: BackgroundProbe;
   private readonly rows: MemberRecordCheck;
   private readonly votes: VoteRecords;
   private readonly keys: KeyComparison;
   private readonly divergence: DivergenceWatch;
   private readonly service: ServiceHistory;
-  private readonly log: WalCheck;
-  private readonly lostWrites: LostWritesCheck;
+  private readonly peerWait: PeerWait;
   private readonly files = new NodeFilesReader();
   private readonly alarms = new AlarmReader();
   private readonly access = new AccessReader();
   private readonly progress: RepairProgress;
-  private readonly busyDetector: BusyEtcdDetector;
   private readonly version: LastServedVersion;
   private startedMs: number;
   private quorum: QuorumProgress | undefined;
-  /** Description and deadline of any operator-initiated maintenance on the local etcd. */
-  private work: { readonly what: string; readonly untilMs: number } | undefined;
 
   constructor(
     private readonly host: AgentHost,
     private readonly observationHistory: ObservationHistory,
-    private readonly served: ServedReadTracker,
+    served: ServedReadTracker,
     followedLog: WalTracker,
     /** Called when the local etcd starts responding again, becomes slow or recovers. */
     onResponse: () => void,
   ) {
     this.hostReadCache = new HostReadCache(host);
-    this.clients = new EtcdClients(host);
+    this.cluster = new ClusterPoller(host, observationHistory, served, onResponse);
     this.maintenance = new MaintenanceState(host);
     this.latency = new LatencyWatch(host, onResponse);
     this.transfers = new TransferHistory(host);
     this.dns = new DnsWatch(host);
-    this.backgroundProbe = new BackgroundProbe(host.clock, onResponse);
     this.votes = new VoteRecords(host);
     this.routine = new RoutineWork(host.clock);
     this.keys = new KeyComparison(host, this.votes, this.routine);
     this.divergence = new DivergenceWatch(host);
     this.rows = new MemberRecordCheck(host);
     this.service = new ServiceHistory(host);
-    this.log = new WalCheck(host, followedLog, observationHistory);
-    this.lostWrites = new LostWritesCheck(host);
+    this.peerWait = new PeerWait(host);
     this.database = new DatabaseCheck(host, {
       onVerdict: onResponse,
       onDoubt: () => void this.keys.request(),
     });
+    this.data = new DataChecks(host, this.database, followedLog, observationHistory);
     this.progress = new RepairProgress(host);
-    this.busyDetector = new BusyEtcdDetector(host);
+    this.unresponsive = new UnresponsiveCause(host, this.maintenance);
     this.version = new LastServedVersion(host);
     this.startedMs = host.clock.monotonicMs();
   }
@@ -157,19 +136,8 @@ export class Observer {
     return this.service.servingPid;
   }
 
-  /** See `Healer.expectUnresponsive`. */
-  expectUnresponsive(work: { readonly what: string; readonly forMs: number } | undefined): void {
-    this.work = work === undefined ? undefined : { what: work.what, untilMs: this.nowMs + work.forMs };
-    this.maintenance.block('announced', work?.what ?? '', work?.forMs ?? 0);
-  }
-
-  /** Closes the etcd connections. The next observation opens new ones. */
-  disconnect(): void {
-    this.clients.close();
-  }
-
   close(): void {
-    this.clients.close();
+    this.cluster.disconnect();
     this.host.peers.close();
   }
 
@@ -178,17 +146,22 @@ export class Observer {
     identity: StoredIdentity,
     mode: ObservationMode,
   ): Promise<{ observation: ClusterObservation; observed: ObservedState }> {
-    const stored = await this.readStored(spec, identity, mode);
+    const watched = this.hostReadCache.forPoll(mode.light);
+    const stored = await readStoredState(watched, this.files, spec, identity, mode.light);
+    // After a boot, the disk is read while the first queries wait for the other hosts.
+    const isStartDue =
+      stored.state.kind === 'conditionFailed' && stored.journal === undefined && spec.hold === undefined;
+    if (isStartDue && this.quorum === undefined) this.data.readAhead(spec);
     // Close the etcd connections if this node has been removed from the cluster, because they stay open even after the
     // node's certificates are revoked. If the node were added back, the agent could use such a connection to add its
     // member too early, before the local etcd was able to start.
-    if (this.wasRemoved) this.clients.close();
+    if (this.wasRemoved) this.cluster.disconnect();
     // An open connection would keep using the old address for longer than etcd may stay unresponsive.
-    if (this.dns.takeChange()) this.clients.close();
+    if (this.dns.takeChange()) this.cluster.disconnect();
     const startedMs = this.nowMs;
     const running = this.maintenance.runningStep();
     const [observation, lookups] = await Promise.all([
-      this.queryCluster(spec, identity, stored, mode),
+      this.cluster.poll(spec, identity, stored, mode.light),
       this.dns.lookups(spec, mode.light),
     ]);
     if (mode.refresh) {
@@ -196,6 +169,13 @@ export class Observer {
       this.access.forget();
     }
     const nowMs = this.nowMs;
+    // The agent must monitor the cluster for a minimum period before starting a repair. Restart that period if the
+    // agent was stalled.
+    if (this.observationHistory.hasGap(nowMs)) {
+      this.startedMs = nowMs;
+      // Also reset the repair's progress timer, so that a stalled agent is not mistaken for a stalled repair.
+      this.progress.restart(nowMs);
+    }
     const observed = await this.join(spec, stored, observation, { nowMs, refresh: mode.refresh, lookups });
     this.wasRemoved = observed.state.localNode.removedBy !== undefined;
     await this.votes.update(spec);
@@ -211,12 +191,22 @@ export class Observer {
     });
     const stalledMs = await this.progress.stalledMs(observed.state, spec.etcd.dataDir, nowMs);
     this.credentials = observed.credentials;
-    const maintenance = await this.maintenance.facts(spec, observation, pidOf(stored.state), running);
+    const maintenance = await this.maintenance.facts(spec, observation, stored.pid, running);
     const { credentials } = observed;
-    const pid = isExpectedToLag(observed.state) ? undefined : pidOf(stored.state);
+    const pid = isExpectedToLag(observed.state) ? undefined : stored.pid;
     const poll = { spec, identity, credentials, observation, pid };
     const latency = this.latency.observe(poll);
-    const state = { ...observed.state, hashes, divergence, stalledMs, maintenance, latency, durations: {} };
+    const peerWait = await this.peerWait.observe(spec, identity, observed.state);
+    const state = {
+      ...observed.state,
+      peerWait,
+      hashes,
+      divergence,
+      stalledMs,
+      maintenance,
+      latency,
+      durations: {},
+    };
     const named = [
       ...activeConditions(state),
       ...(isDefragDue(state) ? ['defragDue'] : []),
@@ -241,66 +231,10 @@ export class Observer {
     return { ...observed, latency: { ...latency, peers: await this.latency.queryPeers(poll) } };
   }
 
-  private async readStored(spec: MemberSpec, identity: StoredIdentity, { light }: ObservationMode) {
-    const { heal, store, services } = this.host;
-    const watched = this.hostReadCache.forPoll(light);
-    const [memory, journal, record, { credentials }, state] = await Promise.all([
-      heal.read(),
-      heal.journal(),
-      store.dataDirRecord(),
-      this.files.read(watched, spec, this.nowMs),
-      light ? services.observeCached() : services.observe(),
-    ]);
-    // Ignore the repair journal if it predates the cluster's most recent bootstrap.
-    const isSameIncarnation = journal?.bootstrapId === spec.cluster.bootstrapId;
-    const isReenrolled = await awaitsCoordinatorTakeover(watched, spec, identity);
-    return {
-      memory,
-      journal: isSameIncarnation ? journal : undefined,
-      record,
-      credentials,
-      state,
-      isReenrolled,
-      watched,
-    };
-  }
-
-  private async queryCluster(
-    spec: MemberSpec,
-    identity: StoredIdentity,
-    { credentials, journal, state, isReenrolled, watched }: Stored,
-    { light }: ObservationMode,
-  ): Promise<ClusterObservation> {
-    const { clock } = this.host;
-    const started = { at: clock.now(), fromMs: this.nowMs };
-    const observation = await observeCluster(this.host, {
-      spec: isReenrolled ? withoutPeerPins(spec) : spec,
-      identity,
-      credentials,
-      clients: this.clients,
-      question: this.backgroundProbe,
-      locally: journal?.newId !== undefined,
-      ownEndpoint: await localEndpoint(watched, spec),
-      ownRuns: state.kind === 'active' || state.kind === 'activating',
-      light,
-    });
-    const nowMs = this.nowMs;
-    // The agent must monitor the cluster for a minimum period before starting a repair. Restart that period if the
-    // agent was stalled.
-    if (this.observationHistory.hasGap(nowMs)) {
-      this.startedMs = nowMs;
-      // Also reset the repair's progress timer, so that a stalled agent is not mistaken for a stalled repair.
-      this.progress.restart(nowMs);
-    }
-    this.observationHistory.add(observation, nowMs, started.fromMs);
-    this.served.add(ownObservation(spec, observation), pidOf(state), { ...started, untilMs: nowMs });
-    return observation;
-  }
-
   /** Combines local and cluster data into an `ObservedState`. The caller adds derived fields such as `durations`. */
   private async join(
     spec: MemberSpec,
-    { memory, journal, record, state, isReenrolled, watched }: Stored,
+    { memory, journal, record, state, pid, isReenrolled, watched }: StoredState,
     observation: ClusterObservation,
     {
       nowMs,
@@ -312,29 +246,27 @@ export class Observer {
     const service = await this.service.observe(state, spec, nowMs);
     // A playbook may have rewritten etcd.conf just before it requested the start.
     if (service.kind === 'conditionFailed') this.files.forget();
-    // The operator may have changed the data since the last check.
-    if (service.isStartWaiting && !this.wasStartWaiting) this.log.forget();
-    this.wasStartWaiting = service.isStartWaiting === true;
-    const [data, files] = await Promise.all([
+    const [data, files, storage, versionBlocker] = await Promise.all([
       dataDirFacts(watched, spec, record, memory, journal !== undefined),
       this.files.read(watched, spec, nowMs),
+      storageFacts(this.host, spec),
+      this.version.blocker(spec),
     ]);
-    if (service.kind === 'active') this.log.noteRunning(spec, nowMs);
     const quorum = trackQuorum(this.quorum, deriveQuorumProbes(spec, observation), nowMs);
     this.quorum = quorum;
     const alarms = await this.alarms.read(observation, nowMs);
     const cluster = deriveClusterFacts(spec, observation, alarms, quorum.state);
     const localNode = deriveLocalNode(spec, observation, {
-      ...(await this.hostFacts(spec, files.certificatesExpiry)),
+      ...storage,
+      versionBlocker,
+      certificate: certificateFacts(files.certificatesExpiry, this.host.clock.now()),
       ...addressFacts(spec, observation, lookups, this.host.machine.addresses()),
     });
     const own = deriveLocalEtcd(spec, observation, service);
+    // An operator's override must be read before the WAL tracker learns that etcd serves, and replaces it.
+    const checks = await this.data.observe(spec, { service, own, cluster, data, journal }, observation, pid);
     this.service.noteResponse(own, service);
-    if (data.wal.kind === 'none' || (own.kind === 'answers' && own.healthy)) this.lostWrites.forget();
-    const pid = pidOf(state);
-    if (pid !== undefined && journal === undefined && awaitsFirstQuorum({ service, own, cluster }))
-      await this.log.checkUnjoined(spec, pid, observation);
-    const version = ownObservation(spec, observation)?.status?.version;
+    const version = observation.endpoints.find(({ node }) => node === spec.node)?.status?.version;
     if (own.kind === 'answers' && own.clusterId === spec.cluster.clusterId && version !== undefined)
       await this.version.note(version, spec).catch(() => {});
     // A restore can finish without this node. Its member is then listed, but has neither data nor a first start to come.
@@ -345,26 +277,18 @@ export class Observer {
         ({ id, clientURLs }) => id === localNode.memberId && (clientURLs.length > 0 || isRestored),
       );
     const wallMs = this.host.clock.now().getTime();
-    const { pause } = memory;
     const observed = {
       wallMs,
       watchedMs: nowMs - this.startedMs,
       policy: spec.healing,
-      pause: pause !== undefined && Date.parse(pause.until) > wallMs ? pause : undefined,
       localNode,
       service,
       data: {
         ...data,
         started: data.startedHere || isListed,
-        ...(await this.explainData(spec, own, journal?.joining === true, pidOf(state))),
+        ...(await this.unresponsive.find(spec, own, journal?.joining === true, pid)),
       },
-      disk: this.log.facts(
-        data.wal.kind === 'present' ? data.wal.memberId : localNode.memberId,
-        observation,
-        nowMs,
-      ),
-      log: this.lostWrites.facts(spec, cluster.kind === 'known' ? observation : undefined),
-      database: await this.database.observe(dataDir, service, pidOf(state)),
+      ...checks,
       files: files.files,
       own,
       access: await this.access.read(observation, files.credentials, nowMs),
@@ -377,68 +301,11 @@ export class Observer {
       rows: await this.rows.facts(dataDir, version, cluster, refresh),
       ...this.service.exitsAndCrashes(),
       journal,
-      history: memory.history.map(({ rule, startedAt, endedAt }) => ({
-        rule,
-        startedMs: Date.parse(startedAt),
-        endedMs: Date.parse(endedAt),
-      })),
-      relapsedMs: memory.relapsedAt === undefined ? undefined : Date.parse(memory.relapsedAt),
-      fencedBy: memory.fencedBy,
+      ...memoryFacts(memory, wallMs),
       isReenrolled,
-      order: pendingReplaceRequest(memory, wallMs),
       stalledMs: 0,
     };
     return { state: observed, credentials: files.credentials };
-  }
-
-  private async hostFacts(
-    spec: MemberSpec,
-    certificatesExpiry: Date | undefined,
-  ): Promise<Omit<HostFacts, keyof AddressFacts>> {
-    const { clock, files, machine, paths } = this.host;
-    const [freeBytes, freeInodes, stateBytes, pressure, versionBlocker] = await Promise.all([
-      files.freeBytes(spec.etcd.dataDir).catch(() => 0),
-      files.freeInodes(spec.etcd.dataDir).catch(() => undefined),
-      files.freeBytes(paths.stateDir).catch(() => 0),
-      machine.pressure('io'),
-      this.version.blocker(spec),
-    ]);
-    return {
-      certificate: certificateFacts(certificatesExpiry, clock.now()),
-      freeBytes,
-      freeInodes,
-      stateBytes,
-      ioPressure: pressure.kind === 'known' ? pressure.someAvg10 : undefined,
-      versionBlocker,
-    };
-  }
-
-  /** Looks for a known reason why etcd is unresponsive, such as operator-initiated maintenance or an incoming snapshot. */
-  private async explainData(
-    spec: MemberSpec,
-    own: LocalEtcdState,
-    isJoining: boolean,
-    pid: number | undefined,
-  ): Promise<Pick<DataDirFacts, 'busy' | 'nameCame'>> {
-    const unresponsivePid = own.kind === 'silent' ? pid : undefined;
-    const isWorking = await this.busyDetector.isProgressing(
-      unresponsivePid,
-      spec.etcd.dataDir,
-      spec.healing.hangMs,
-    );
-    if (own.kind !== 'silent') return { busy: '', nameCame: false };
-    // Check for operator-initiated maintenance first. Looking for etcd's temporary file is less reliable, because the
-    // file no longer exists in the last phase of defragmentation.
-    const automatic =
-      this.maintenance.runningStep() === 'defragment' ? 'automatic defragmentation' : undefined;
-    const announced = this.work !== undefined && this.nowMs < this.work.untilMs ? this.work.what : automatic;
-    return {
-      busy:
-        announced ??
-        ((await this.busyDetector.activeTemporaryFile(spec.etcd.dataDir, spec.healing.hangMs)) ||
-          (isWorking ? busyEtcdText : '')),
-      nameCame: isJoining && (await snapshotContainsOwnName(this.host, spec)),
-    };
   }
 
   /** Records that a step failed with "permission denied". */
@@ -451,40 +318,6 @@ export class Observer {
     return this.keys.request();
   }
 
-  /** Reads the last WAL position, starts the database check, and caches the results for later observations. */
-  async checkDisk(spec: MemberSpec, cluster: ServingCluster | undefined): Promise<void> {
-    await this.database.run(spec.etcd.dataDir, quickCheckMs);
-    await this.log.readAndCompare(spec, (end) => this.lostWrites.run(spec, end, cluster));
-  }
-
-  /** Unlike `checkDisk`, this is safe while etcd runs. */
-  async compareLog(spec: MemberSpec, cluster: ServingCluster): Promise<void> {
-    const end = await readWalEndPosition(this.host, spec.etcd.dataDir).catch(ignoreErrors(FileError));
-    await this.lostWrites.run(spec, end ?? { position: undefined }, cluster);
-  }
-
-  /**
-   * Checks whether the stopped etcd has lost WAL entries, using the raft positions that the agents have recorded. The
-   * other etcd members are queried only if `cluster` is given, because a query to a member with no leader takes 2 s.
-   */
-  async compareDisk(
-    spec: MemberSpec,
-    identity: StoredIdentity | undefined,
-    cluster: ServingCluster | undefined,
-  ): Promise<Pick<ObservedState, 'disk' | 'log'>> {
-    const isReenrolled =
-      identity !== undefined && (await awaitsCoordinatorTakeover(this.host, spec, identity));
-    const trusted = isReenrolled ? withoutPeerPins(spec) : spec;
-    const [end, peers = []] = await Promise.all([
-      this.log.read(spec),
-      identity && observePeers(this.host, { spec: trusted, identity, light: false }),
-    ]);
-    return {
-      disk: deriveDiskCheck(end, 0, spec.memberId, this.observationHistory.positions(), { peers }),
-      log: { ...(await this.lostWrites.run(spec, end, cluster)), forMs: 0 },
-    };
-  }
-
   /**
    * Returns the reason it is unsafe to start etcd `version` with the local data, or undefined if it is safe. `version`
    * defaults to the installed version.
@@ -495,9 +328,7 @@ export class Observer {
 
   noteStart(): void {
     this.service.noteStart();
-    // Discard the cached WAL check, because etcd is about to write to the WAL.
-    this.log.forget();
-    this.lostWrites.forget();
+    this.data.noteStart();
   }
 
   async noteStep(kind: HealStep['kind']): Promise<void> {
@@ -505,8 +336,7 @@ export class Observer {
     if (kind === 'restartEtcd') this.service.noteRestart();
     // Before etcd 3.4, the alarm list is polled only once a minute.
     if (kind === 'compact' || kind === 'defragment' || kind === 'disarm') this.alarms.forget();
-    if (kind === 'quarantineData') this.database.forget();
-    if (kind === 'finishRepair') await this.lostWrites.clear();
+    await this.data.noteStep(kind);
     if (kind === 'writeRow') this.rows.noteWrite();
     if (kind === 'quarantineData' || kind === 'finishRepair') await this.service.forgetData();
   }
@@ -516,30 +346,9 @@ export class Observer {
   }
 }
 
-type AddressFacts = Pick<HostFacts, 'addressHere' | 'dnsProblem'>;
-
-function addressFacts(
-  spec: MemberSpec,
-  { peers }: ClusterObservation,
-  lookups: readonly NodeDnsLookup[],
-  local: readonly string[],
-): AddressFacts {
-  const running = peers.filter(({ kind }) => kind === 'up').map(({ node }) => node);
-  const { problem, pointsElsewhere } = dnsFacts(lookups, { self: spec.node, running }, local);
-  return { addressHere: hasLocalAddress(spec, local) && !pointsElsewhere, dnsProblem: problem };
-}
-
 /** A member that is joining, being defragmented or receiving a snapshot is not judged by its latency. */
 function isExpectedToLag({ journal, own, data }: Pick<ObservedState, 'journal' | 'own' | 'data'>): boolean {
   // An overloaded etcd also works without responding, and must still be reported as slow.
   const isCopying = data.busy !== '' && data.busy !== busyEtcdText;
   return journal?.joining === true || isCopying || (own.kind === 'answers' && own.isLearner);
-}
-
-function ownObservation({ node: name }: MemberSpec, { endpoints }: ClusterObservation) {
-  return endpoints.find(({ node }) => node === name);
-}
-
-function pidOf(state: ServiceState): number | undefined {
-  return 'pid' in state ? state.pid : undefined;
 }

@@ -84,8 +84,8 @@ test.each<[string, string | undefined, Partial<ObservedState>]>([
 });
 
 test('the verdict for a start that waits for the peers begins with the time left', () => {
-  const state = observed({ ...blocked, ...outage, disk: checked, durations: { unasked: 60_000 } });
-  expect(planStartVerdict(state, planHeal(state))?.reason).toMatch(/^etcd starts anyway in 4 ?m/);
+  const state = observed({ ...blocked, ...outage, disk: checked, peerWait: { forMs: 30_000, quorums: [] } });
+  expect(planStartVerdict(state, planHeal(state))?.reason).toMatch(/^etcd starts anyway in 30 s/);
 });
 
 test('after a crash loop, a requested start skips the backoff, but an automatic restart does not', () => {

@@ -9,7 +9,6 @@ type ConditionInput = Omit<ObservedState, 'durations'>;
 
 /** Returns the names of the conditions that are currently true. */
 export function activeConditions(observed: ConditionInput): readonly string[] {
-  const lacksPeerReports = observed.cluster.kind === 'unknown' && unreachableQuorumPeers(observed).length > 0;
   // During a DNS failure, an unanswered request says nothing about the member, so its timers must not run.
   const canReach = observed.localNode.dnsProblem === undefined;
   const named: [string, boolean][] = [
@@ -18,8 +17,6 @@ export function activeConditions(observed: ConditionInput): readonly string[] {
     ['nameCame', observed.data.nameCame],
     ['removed', isRemoved(observed)],
     ['alone', isIsolated(observed)],
-    ['unasked', lacksPeerReports],
-    ['someUnasked', lacksPeerReports && !isIsolated(observed)],
     ['leading', observed.journal !== undefined && leads(observed)],
     ['ownLearner', observed.own.kind === 'answers' && observed.own.isLearner],
     ['hashDiffers', observed.hashes.kind === 'differ'],

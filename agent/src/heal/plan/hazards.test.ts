@@ -1,7 +1,7 @@
 /** rpc/data-routes.test.ts covers each hazard. These are the cases in which a check is pending or does not apply. */
 import { expect, it } from 'vitest';
 import { decideDataUse, requirePermit } from '../../host/plan/data-use.js';
-import { checkValidMs, findHazards } from './hazards.js';
+import { findHazards } from './hazards.js';
 import type { ObservedState } from './observed-state.js';
 import { clusterId, observed } from './testdata/observed-states.js';
 import { dataDirFacts, localNode } from './testdata/plan-assertions.js';
@@ -22,7 +22,6 @@ it.each<[string, Partial<ObservedState>, string]>([
   ['the database is being checked', { database: { kind: 'checking' } }, 'damagedDatabase'],
   ['the logs have not been compared', { log: { kind: 'notCompared' } }, 'writesLost'],
   ['the WAL has not been checked', { disk: { kind: 'notChecked' } }, 'staleWal'],
-  ['the WAL check has expired', { disk: { ...disk, forMs: checkValidMs + 1 } }, 'staleWal'],
 ])('there is no permit if %s', (_, facts, hazard) => {
   expect(decide(facts)).toMatchObject({ kind: 'undecided', hazard });
   expect(() => requirePermit(decide(facts))).toThrow('not been checked');

@@ -8,9 +8,6 @@ import type {
   ObservedState,
 } from './observed-state.js';
 
-/** How long the result of a WAL check remains valid. */
-export const checkValidMs = 10_000;
-
 /** The value of `DataDirFacts.busy` while the agent has stopped the member to defragment it. */
 export const offlineDefragText = 'offline defragmentation';
 
@@ -66,7 +63,7 @@ function lostWritesFinding(log: LogComparison): Finding {
 
 function staleWalFinding(disk: DiskCheck): Finding {
   if (disk.kind === 'notChecked') return 'unchecked';
-  if (!disk.behind) return disk.forMs > checkValidMs ? 'unchecked' : 'absent';
+  if (!disk.behind) return 'absent';
   return {
     why: `${disk.why}, but ${disk.remembered?.by ?? 'an agent'} recorded a later raft log position for this member`,
   };

@@ -7,6 +7,7 @@ import type { Alarm, ClusterId, Member, MemberId, MemberStatus, QuorumState } fr
 import type {
   HealingPause,
   HealingPolicy,
+  LastQuorum,
   LeaderTransferClaim,
   MemberLatency,
   PeerView,
@@ -37,6 +38,8 @@ export interface ObservedState {
   readonly access: AccessFacts;
   readonly cluster: ClusterFacts;
   readonly peers: readonly PeerFacts[];
+  /** Set while etcd is stopped, and agents that may know its last position are unreachable. */
+  readonly peerWait?: PeerWaitFacts | undefined;
   readonly latency: LatencyFacts;
   /** Undefined unless the local member is a slow leader. */
   readonly transfer?: LeaderTransferFacts | undefined;
@@ -148,6 +151,8 @@ export interface ServiceFacts {
   readonly hasServed?: boolean;
   /** Shell command for viewing the etcd log. Omitted if etcd logs to the systemd journal. */
   readonly logCommand?: string;
+  /** Shell command that starts etcd without the agent's checks. Only systemd has one. */
+  readonly override?: string;
 }
 
 /** The on-disk state of the data directory. */
@@ -209,7 +214,6 @@ export type DiskCheck =
       /** The highest raft position recorded for this member, and the agent that recorded it. */
       readonly remembered: (RaftPositionView & { readonly by: string }) | undefined;
       readonly behind: boolean;
-      readonly forMs: number;
     };
 
 /** The comparison of the local WAL with the cluster's log. */
@@ -320,6 +324,12 @@ export type PeerFacts = { readonly node: string } & (
   | { readonly kind: 'silent'; readonly forMs: number; readonly why: string }
   | { readonly kind: 'up'; readonly view: PeerView }
 );
+
+export interface PeerWaitFacts {
+  readonly forMs: number;
+  /** From the reachable agents. */
+  readonly quorums: readonly (LastQuorum & { readonly by: string })[];
+}
 
 export interface LatencyFacts {
   readonly own: MemberLatency;

@@ -110,12 +110,11 @@ const observedStates: fc.Arbitrary<ObservedState> = fc
     leads: flag,
     learners: flag,
     quorumAdds: flag,
+    waitedMs: ms,
     durations: fc.record({
       dataGone: ms,
       removed: ms,
       alone: ms,
-      unasked: ms,
-      someUnasked: ms,
       silent: ms,
       hashDiffers: ms,
       leading: ms,
@@ -162,8 +161,8 @@ const observedStates: fc.Arbitrary<ObservedState> = fc
               why: '',
               remembered: undefined,
               behind: state.behind,
-              forMs: 1,
             },
+      peerWait: { forMs: state.waitedMs, quorums: [] },
       own: state.responds
         ? ({
             ...base.own,
@@ -488,12 +487,18 @@ function hasHealthyMajority(
 }
 
 /** Whether every possible quorum with this node includes a peer that responded, or the wait has timed out. */
-function hasWaitedForPeers({ peers, cluster: { kind }, durations, localNode }: ObservedState): boolean {
+function hasWaitedForPeers({
+  peers,
+  cluster: { kind },
+  durations,
+  localNode,
+  peerWait,
+}: ObservedState): boolean {
   const others = peers.filter(({ node }) => !localNode.removed.includes(node));
   const up = others.filter((each) => each.kind === 'up').length;
   if (others.length === 0) return true;
-  if (kind === 'known') return up > 0 || (durations.alone ?? 0) >= 5_000;
+  if (kind === 'known') return up > 0 || Math.max(durations.alone ?? 0, peerWait?.forMs ?? 0) >= 5_000;
   const quorum = Math.floor((others.length + 1) / 2) + 1;
   if (up > others.length - (quorum - 1)) return true;
-  return (durations.unasked ?? 0) >= 300_000 || (up > 0 && (durations.someUnasked ?? 0) >= 60_000);
+  return (peerWait?.forMs ?? 0) >= 60_000;
 }

@@ -22,15 +22,13 @@ export async function logEntryDigest(files: Files, dataDir: string, index: numbe
 }
 
 /** Returns the last entry with data, the last committed entry and the last committed one with data, newest first. */
-export async function sampleLogEnd(files: Files, dataDir: string, commit: number): Promise<LogSample[]> {
+export function sampleLogEnd(entries: readonly RaftEntry[], commit: number): LogSample[] {
   const criteria: readonly ((entry: RaftEntry) => boolean)[] = [
     ({ index, data }) => index > commit && data.length > 0,
     ({ index }) => index === commit,
     ({ index, data }) => index <= commit && data.length > 0,
   ];
-  let found: (RaftEntry | undefined)[] = [];
-  for await (const entries of readFrom(files, dataDir, commit))
-    found = criteria.map((matches, at) => entries.findLast(matches) ?? found[at]);
+  const found = criteria.map((matches) => entries.findLast(matches));
   return [...new Set(found)].flatMap((entry) =>
     entry === undefined
       ? []

@@ -14,6 +14,7 @@ import {
   type Files,
   hasWalMark,
   readDiskVerified,
+  readStopMark,
   readWalMark,
   WalChecksum,
   type WalMark,
@@ -27,6 +28,13 @@ interface Serving {
   readonly pid: number;
   readonly dataDir: string;
   readonly memberId: MemberId;
+}
+
+/** The checksums that `isCut` compares with the WAL mark and the stop mark. */
+interface MarkChecksums {
+  readonly wal: WalChecksum;
+  readonly stop: WalChecksum;
+  readonly feed: (path: string, offset: number, chunk: Uint8Array) => void;
 }
 
 export class WalTracker {
@@ -172,21 +180,44 @@ export class WalTracker {
     return this.cutAtStart === memberId;
   }
 
+  /** Lets a caller that reads the WAL anyway save `isCut` from reading it again. */
+  async checksums(dataDir: string): Promise<MarkChecksums> {
+    const { mark } = this;
+    const { segment } = await readStopMark(this.host.files, this.host.paths.diskVerified);
+    const pathOf = (name: string): string => join(dataDir, 'member', 'wal', name);
+    const wal = new WalChecksum();
+    const stop = new WalChecksum();
+    return {
+      wal,
+      stop,
+      feed(path, offset, chunk) {
+        if (mark !== undefined && path === pathOf(mark.segment) && offset < mark.offset)
+          wal.feed(path, offset, chunk.subarray(0, mark.offset - offset));
+        if (segment !== undefined && path === pathOf(segment)) stop.feed(path, offset, chunk);
+      },
+    };
+  }
+
   /**
    * Returns true if this member's WAL has lost entries that the agent saw earlier. Also returns true if the WAL is
    * corrupt, because etcd cannot read past a corrupt record, or if it has lost data since an operator stopped etcd.
    */
-  async isCut(dataDir: string, memberId: MemberId, isDamaged: boolean): Promise<boolean> {
+  async isCut(
+    dataDir: string,
+    memberId: MemberId,
+    isDamaged: boolean,
+    sums?: MarkChecksums,
+  ): Promise<boolean> {
     const { files, paths, machine } = this.host;
     try {
       const locations = { diskVerifiedFile: paths.diskVerified, walDir: join(dataDir, 'member', 'wal') };
-      if (await contradictsStopMark(files, locations, await machine.bootId())) return true;
+      if (await contradictsStopMark(files, locations, await machine.bootId(), sums?.stop)) return true;
       if (this.mark?.member !== memberId) return false;
       await this.keep();
       if (isDamaged) return true;
       return !(
         (await hasWalMark(files, { dataDir }, this.mark)) &&
-        (await walChecksumMatches(files, { dataDir }, this.mark))
+        (await walChecksumMatches(files, { dataDir }, this.mark, sums?.wal))
       );
     } catch (error) {
       // Ignore read errors here. They are reported separately, when the agent reads the end of the WAL.

@@ -28,6 +28,7 @@ type HealMethods = Pick<
   AgentMethods,
   | 'peer.view'
   | 'peer.independence'
+  | 'peer.lastQuorum'
   | 'peer.logEntry'
   | 'peer.reportClone'
   | 'heal.status'
@@ -64,6 +65,8 @@ export const healHandlers: RpcHandlers<HealMethods, RpcCallContext> = {
   'peer.independence': async (_params, { host, reconciler }) => ({
     memberId: await independentLocalMember(host, await reconciler.healer.spec()),
   }),
+
+  'peer.lastQuorum': async (_params, { reconciler: { healer } }) => ({ quorum: healer.lastQuorum() }),
 
   async 'peer.logEntry'({ index }, { host }) {
     const spec = await host.store.spec();

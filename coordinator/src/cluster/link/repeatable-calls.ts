@@ -102,6 +102,7 @@ const rules: { readonly [M in keyof AgentMethods]: Rule<M> } = {
   'peer.deliveries': 'readOnly',
   'peer.independence': 'readOnly',
   'peer.latency': 'readOnly',
+  'peer.lastQuorum': 'readOnly',
   'peer.logEntry': 'readOnly',
   'peer.reportClone': 'idempotent',
   'peer.monitoring': 'readOnly',

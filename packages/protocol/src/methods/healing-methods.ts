@@ -9,6 +9,7 @@ import {
   guardResultViewSchema,
   healingPauseSchema,
   healStatusSchema,
+  lastQuorumSchema,
   peerViewSchema,
 } from '../schemas/member/healing.js';
 import { hexIdSchema } from '../schemas/scalars.js';
@@ -21,6 +22,12 @@ export const healingMethods = defineMethods({
     roles: ['peer'],
     params: z.strictObject({}),
     result: z.strictObject({ memberId: hexIdSchema.nullable() }),
+  },
+  /** Returns null if the member has not served since the agent started. */
+  'peer.lastQuorum': {
+    roles: ['peer'],
+    params: z.strictObject({}),
+    result: z.strictObject({ quorum: lastQuorumSchema.nullable() }),
   },
   /** Returns a digest of the raft entry at `index`, or null if the member's WAL does not have it. */
   'peer.logEntry': {

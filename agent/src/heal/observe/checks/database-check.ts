@@ -9,6 +9,7 @@ import {
   shellWord,
 } from '@etcd-agent/platform';
 import type { AgentHost } from '../../../host/agent-host.js';
+import { fileVersion } from '../../../host/cached-files.js';
 import { Mutex } from '../../../host/mutex.js';
 import { readOptionalText } from '../../../host/read-optional-text.js';
 import { databaseVerdictSchema } from '../../../member/data/check-database-file.js';
@@ -201,8 +202,7 @@ export class DatabaseCheck {
     return this.host.files.exists(damageOverrideFile(dataDir)).catch(() => false);
   }
 
-  private async fileTag(dataDir: string): Promise<string> {
-    const status = await this.host.files.stat(databasePath(dataDir)).catch(ignoreErrors(FileError));
-    return status?.kind === 'file' ? [status.dev, status.ino, status.size, status.changedMs].join() : '';
+  private fileTag(dataDir: string): Promise<string> {
+    return fileVersion(this.host.files, databasePath(dataDir));
   }
 }

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import type { EtcdAdmin } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
@@ -37,6 +38,39 @@ test('a slow etcd is not treated as unresponsive after it starts', async () => {
   expect((await observation(true)).why).toBe('etcd has only just started');
   await woken;
   expect((await observation(true)).status).toEqual({ memberId: 'a1' });
+});
+
+const sight = { node: 'c', agent: 'silent', etcd: 'silent' };
+
+test.each([
+  ['has no leader', { leader: 'none' }, 'unhealthy', [], false],
+  ['is starting', undefined, 'starting', [], false],
+  ['is silent for another agent', undefined, undefined, [sight], false],
+  ['has a leader, whatever the agents report', { leader: 'c1' }, 'starting', [sight], true],
+  ['may be running outside its unit', undefined, 'down', [sight], true],
+  ['is silent only for this agent', undefined, undefined, [{ ...sight, etcd: 'healthy' }], true],
+])('a start waits only for a member that may serve: one that %s', async (_, status, etcd, sights, waits) => {
+  const late = <T>(response: T) =>
+    setImmediate()
+      .then(() => setImmediate())
+      .then(() => setImmediate(response));
+  const admin = { status: async () => status ?? late({}), memberList: () => late([]) };
+  const views = { b: { sights }, c: etcd ? { etcd, sights: [] } : late({ sights: [] }) };
+  const host = {
+    clock: { ...systemClock, sleep: () => setImmediate() },
+    machine: { ownCpuWaitMs: () => 0 },
+    peers: { view: async ({ name }: { name: 'b' | 'c' }) => views[name] },
+  };
+  const { endpoints } = await observeCluster(
+    host as unknown as AgentHost,
+    {
+      spec: { node: 'a', agents: ['b', 'c'].map((name) => ({ name, clientURLs: [name] })) },
+      credentials: {},
+      clients: { at: async () => admin },
+      isStarting: true,
+    } as unknown as ObservationOptions,
+  );
+  expect(endpoints[1]!.list !== undefined).toBe(waits);
 });
 
 test('one failing member does not hide an alarm', async () => {

@@ -4,10 +4,11 @@
  */
 import { type Alarm, type EtcdAdmin, EtcdError, type Member, type MemberStatus } from '@etcd-agent/etcd';
 import type { MemberSpec, PeerView } from '@etcd-agent/protocol';
-import type { AgentHost } from '../../../host/agent-host.js';
+import type { AgentHost, AgentSpecEntry } from '../../../host/agent-host.js';
 import type { StoredIdentity } from '../../../host/state/store.js';
 import type { BackgroundProbe } from './background-probe.js';
 import { type Credentials, type EtcdClients, observeTimeoutMs } from './etcd-clients.js';
+import { FutileQueries } from './futile-queries.js';
 
 export interface EndpointObservation {
   readonly node: string;
@@ -59,12 +60,17 @@ export interface ObservationOptions {
    * delay etcd's writes. The results can confirm that the cluster is healthy, but the agent must not act on them.
    */
   readonly light: boolean;
+  /** If true, does not wait for futile queries. */
+  readonly isStarting?: boolean;
 }
+
+type QueryOptions = ObservationOptions & { readonly futile?: FutileQueries };
 
 export async function observeCluster(
   host: AgentHost,
-  options: ObservationOptions,
+  requested: ObservationOptions,
 ): Promise<ClusterObservation> {
+  const options = { ...requested, ...(requested.isStarting && { futile: new FutileQueries(host.clock) }) };
   const { spec } = options;
   // The local member is timed first. A read on a follower would wait for a stalled leader to run, and so hide the stall.
   const ownFirst = [...spec.agents].sort(
@@ -90,16 +96,24 @@ export async function observeCluster(
 /** Queries only the peer agents, not etcd. */
 export function observePeers(
   host: Timer & Pick<AgentHost, 'peers'>,
-  { spec, identity, light }: Pick<ObservationOptions, 'spec' | 'identity' | 'light'>,
+  { spec, identity, light, futile }: Pick<QueryOptions, 'spec' | 'identity' | 'light' | 'futile'>,
 ): Promise<readonly PeerObservation[]> {
   const others = spec.agents.filter(({ name }) => name !== spec.node);
-  return mapAsync(light, others, async (peer): Promise<PeerObservation> => {
+  const query = async (peer: AgentSpecEntry): Promise<PeerObservation> => {
     try {
       const [view, tookMs] = await timed(host, () => host.peers.view(peer, identity, observeTimeoutMs));
+      futile?.noteView(peer.name, view);
       return { node: peer.name, kind: 'up', view, tookMs };
     } catch (error) {
       return { node: peer.name, kind: 'silent', why: (error as Error).message };
     }
+  };
+  return mapAsync(light, others, (peer) => {
+    const response = query(peer);
+    return (
+      futile?.race('agent', peer.name, response, (why) => ({ node: peer.name, kind: 'silent', why })) ??
+      response
+    );
   });
 }
 
@@ -130,7 +144,7 @@ async function mapAsync<T, R>(
 async function observeAnyOf(
   node: string,
   [first, ...others]: readonly string[],
-  options: ObservationOptions,
+  options: QueryOptions,
   host: Timer,
 ): Promise<EndpointObservation> {
   const observation = await observeEndpoint(node, first!, options, host);
@@ -142,10 +156,10 @@ async function observeAnyOf(
 async function observeEndpoint(
   node: string,
   endpoint: string,
-  options: ObservationOptions,
+  options: QueryOptions,
   host: Timer,
 ): Promise<EndpointObservation> {
-  const { credentials, clients, question, spec, locally, ownRuns, light } = options;
+  const { credentials, clients, question, spec, locally, ownRuns, light, futile } = options;
   const unobserved = {
     node,
     admin: undefined,
@@ -201,9 +215,22 @@ async function observeEndpoint(
       why: [...failures].join('; '),
     };
   }
+  const giveUp = (reason: string): undefined => {
+    timedOut = true;
+    failures.add(reason);
+  };
+  const unlessFutile = <T>(request: Promise<T>): Promise<T | undefined> =>
+    futile === undefined || isOwn
+      ? orFailure(request)
+      : futile.race('etcd', node, orFailure(request), giveUp);
+  const queryStatus = async (): Promise<MemberStatus | undefined> => {
+    const response = await unlessFutile(admin.status());
+    if (response !== undefined) futile?.noteStatus(node, response);
+    return response;
+  };
   const [[status, responseMs], [list, readMs], local] = await Promise.all([
-    timed(host, () => orFailure(admin.status())),
-    timed(host, () => orFailure(admin.memberList({ linearizable: true }))),
+    timed(host, queryStatus),
+    timed(host, () => unlessFutile(admin.memberList({ linearizable: true }))),
     locally ? orFailure(admin.memberList({ linearizable: false })) : undefined,
   ]);
   const permitted = refused ? false : undefined;

@@ -25,6 +25,7 @@ import type { DataDirRecord } from '../../../host/state/store.js';
 import type { NodePems } from '../../../member/config/etcd-files.js';
 import { listDataDir, readWal } from '../../../member/data/data-dir.js';
 import { compareFileSystems, unmountedWalDisk } from '../../../member/data/file-systems.js';
+import { type LogSample, sampleLogEnd } from '../../../member/data/log-entry.js';
 import { quarantineBlocker } from '../../../member/data/quarantine-data.js';
 import { databasePath, readDatabase } from '../../../member/data/read-database.js';
 import { walFiles } from '../../../member/data/wal-files.js';
@@ -274,6 +275,8 @@ export async function snapshotContainsOwnName(
 export interface WalEndPosition {
   /** The commit index of an undamaged WAL. */
   readonly commit?: number;
+  /** Identifies the last entries of an undamaged WAL. */
+  readonly samples?: readonly LogSample[];
   /**
    * The last valid position in the WAL. etcd may truncate a damaged WAL at this point. Undefined if no entry precedes
    * the damage.
@@ -286,10 +289,21 @@ export interface WalEndPosition {
 }
 
 /** Finds the end of the WAL by reading its last two segments. */
-export async function walTail({ files }: Pick<AgentHost, 'files'>, dataDir: string): Promise<WalTail> {
+export async function walTail(host: Pick<AgentHost, 'files'>, dataDir: string): Promise<WalTail> {
+  return (await readLastSegments(host, dataDir)).end();
+}
+
+/** Receives each chunk that is read. The chunk is overwritten afterward. */
+type ChunkListener = (path: string, offset: number, chunk: Uint8Array) => void;
+
+async function readLastSegments(
+  { files }: Pick<AgentHost, 'files'>,
+  dataDir: string,
+  onChunk?: ChunkListener,
+): Promise<WalTailReader> {
   const directory = join(dataDir, 'member', 'wal');
   const segments = (await files.list(directory)).filter(isWalSegment).slice(-2);
-  return (await readWalSegments({ files }, directory, segments)).end();
+  return readWalSegments({ files }, directory, segments, onChunk);
 }
 
 /** Reads consecutive WAL segments and returns the reader that parsed them. */
@@ -297,6 +311,7 @@ export async function readWalSegments(
   { files }: Pick<AgentHost, 'files'>,
   directory: string,
   segments: readonly string[],
+  onChunk?: ChunkListener,
 ): Promise<WalTailReader> {
   const reader = new WalTailReader();
   const buffer = Buffer.allocUnsafe(walChunkBytes);
@@ -304,6 +319,7 @@ export async function readWalSegments(
     if (at > 0) reader.nextSegment();
     for (let offset = 0; ; offset += walChunkBytes) {
       const chunk = await files.readRange(join(directory, name), offset, walChunkBytes, buffer);
+      onChunk?.(join(directory, name), offset, chunk);
       if (chunk.length > 0) reader.feed(chunk);
       if (chunk.length < walChunkBytes) break;
     }
@@ -315,8 +331,10 @@ export async function readWalSegments(
 export async function readWalEndPosition(
   host: Pick<AgentHost, 'files'>,
   dataDir: string,
+  onChunk?: ChunkListener,
 ): Promise<WalEndPosition> {
-  const tail = await walTail(host, dataDir);
+  const reader = await readLastSegments(host, dataDir, onChunk);
+  const tail = reader.end();
   switch (tail.kind) {
     case 'position':
       if (tail.torn && (await hasWalHole(walFiles(join(dataDir, 'member', 'wal'), host.files))))
@@ -329,6 +347,7 @@ export async function readWalEndPosition(
       return {
         position: { term: tail.term, index: tail.lastIndex },
         commit: Number(tail.commit),
+        samples: sampleLogEnd(reader.lastEntries, Number(tail.commit)),
         why: `its WAL ends at index ${tail.lastIndex} of term ${tail.lastTerm}${tail.torn ? ', followed by a torn write' : ''}`,
       };
     case 'empty':

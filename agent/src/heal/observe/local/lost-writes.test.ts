@@ -1,10 +1,12 @@
-import { rmSync } from 'node:fs';
+import { readdirSync, rmSync } from 'node:fs';
+import { dirname } from 'node:path';
 import type { ClusterId } from '@etcd-agent/etcd';
 import { beforeEach, expect, it } from 'vitest';
-import { logEntryDigest } from '../../../member/data/log-entry.js';
+import { logEntryDigest, sampleLogEnd } from '../../../member/data/log-entry.js';
 import type { LogVerdict } from '../../plan/observed-state.js';
 import { peer, testMemberId, unreachablePeer } from '../../plan/testdata/observed-states.js';
 import { StepFixture } from '../../testing/step-fixture.js';
+import { readWalSegments } from './local-facts.js';
 import { LostWritesCheck } from './lost-writes.js';
 
 type Response = 'same' | 'different' | 'purged' | 'silent';
@@ -22,8 +24,15 @@ beforeEach(() => {
     return responses[name] === 'different' ? 'another digest' : null;
   };
 });
-const run = async (commit = 3, observation = node.etcd.observation()) =>
-  check.run(node.spec, { commit, position: undefined }, { ...(await node.assess()), observation });
+async function run(commit = 3, observation = node.etcd.observation()) {
+  const { lastEntries } = await readWalSegments(
+    node.host,
+    dirname(node.segment),
+    readdirSync(dirname(node.segment)),
+  );
+  const end = { commit, position: undefined, samples: sampleLogEnd(lastEntries, commit) };
+  return check.run(node.spec, end, { ...(await node.assess()), observation });
+}
 const conflictOf = (verdict: LogVerdict) => (verdict.kind === 'lost' ? verdict.why : undefined);
 const find = (...args: Parameters<typeof run>) => run(...args).then(conflictOf);
 const findStored = (from: LostWritesCheck, spec: typeof node.spec, commit: number) =>
@@ -73,7 +82,8 @@ it('an unreachable agent does not hide a conflict', async () => {
 
 it('a matching entry does not count if its member does not serve this cluster', async () => {
   responses = { etcd0: 'same', etcd1: 'different' };
-  expect(await find(2, node.etcd.observation({ 0: { list: undefined } }))).toMatch('another entry');
+  expect(await find(3, node.etcd.observation({ 0: { list: undefined } }))).toMatch('another entry');
+  await check.clear();
   node.etcd.statuses[0] = { clusterId: 'd000000000000000' as ClusterId };
   expect(await find(3)).toMatch('another entry');
 });

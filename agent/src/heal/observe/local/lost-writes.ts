@@ -9,7 +9,6 @@ import * as z from 'zod';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { StateFile } from '../../../host/state/state-file.js';
 import type { StoredIdentity } from '../../../host/state/store.js';
-import { sampleLogEnd } from '../../../member/data/log-entry.js';
 import type { LogComparison, LogVerdict } from '../../plan/observed-state.js';
 import type { ClusterObservation, EndpointObservation } from '../cluster/observe-cluster.js';
 import type { WalEndPosition } from './local-facts.js';
@@ -30,7 +29,7 @@ export interface ServingCluster {
   readonly observation: ClusterObservation;
 }
 
-type WalEnd = Pick<WalEndPosition, 'commit' | 'position'>;
+type WalEnd = Pick<WalEndPosition, 'commit' | 'position' | 'samples'>;
 
 interface Result {
   readonly verdict: LogVerdict;
@@ -89,9 +88,10 @@ export class LostWritesCheck {
 
   private async judge(
     spec: MemberSpec,
-    { commit = 0 }: WalEnd,
+    end: WalEnd,
     cluster: ServingCluster | undefined,
   ): Promise<LogVerdict> {
+    const { commit = 0 } = end;
     const { memberId } = spec;
     const { clusterId } = spec.cluster;
     const known = this.finding ?? (await this.file.read());
@@ -99,7 +99,7 @@ export class LostWritesCheck {
       return this.lost(known.why);
     if (commit === 0) return { kind: 'noEntries' };
     if (cluster === undefined) return { kind: 'silent' };
-    const verdict = await this.compare(spec, commit, cluster);
+    const verdict = await this.compare(spec, end, cluster);
     if (verdict.kind !== 'lost') return verdict;
     this.finding = { clusterId, memberId, commit, why: verdict.why };
     await this.file.save(this.finding).catch(ignoreErrors(FileError));
@@ -108,7 +108,7 @@ export class LostWritesCheck {
 
   private async compare(
     spec: MemberSpec,
-    commit: number,
+    { commit = 0, samples = [] }: WalEnd,
     { identity, observation }: ServingCluster,
   ): Promise<LogVerdict> {
     const serving = await caughtUp(servingPeers(spec, observation));
@@ -122,7 +122,7 @@ export class LostWritesCheck {
     );
     if (peers.length === 0) return { kind: 'silent' };
     let hasAllData = true;
-    for (const { index, digest, hasData } of await sampleLogEnd(this.host.files, spec.etcd.dataDir, commit)) {
+    for (const { index, digest, hasData } of samples) {
       const digests = await this.queryPeers(peers, identity, index);
       if (digests.length === 0) return { kind: 'silent' };
       const matches = digests.includes(digest);

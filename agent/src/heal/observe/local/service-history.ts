@@ -1,6 +1,6 @@
 /** Tracks the local etcd service: its failed starts, its crashes and the time it has spent in its current state. */
 import type { MemberId } from '@etcd-agent/etcd';
-import type { ServiceState } from '@etcd-agent/platform';
+import { type ServiceState, shellWord } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import type { CrashFacts, ExitFacts, LocalEtcdState, ServiceFacts } from '../../plan/observed-state.js';
@@ -35,7 +35,7 @@ export class ServiceHistory {
 
   async observe(state: ServiceState, { etcd, memberId }: MemberSpec, nowMs: number): Promise<ServiceFacts> {
     const pid = 'pid' in state ? state.pid : undefined;
-    const { clock, services } = this.host;
+    const { clock, services, paths } = this.host;
     // An explicit start resets `exitsInARow`, so a planned restart does not count.
     const hasExited = this.state?.pid !== undefined && this.state.pid !== pid;
     // A stop does not reset it, and leaves the unit failed if etcd has to be killed.
@@ -57,7 +57,12 @@ export class ServiceHistory {
     this.crashes = crashes ?? { ...this.crashes, retryInMs: undefined };
     // The unit has Type=notify, so systemd knows that etcd has served even if this agent started later.
     const wasReady = services.kind === 'systemd' && state.kind === 'active';
-    return { ...service, hasServed: wasReady || (pid !== undefined && pid === this.servingPid) };
+    const override = `echo >${shellWord(paths.diskVerified)} && systemctl start --no-block etcd`;
+    return {
+      ...service,
+      hasServed: wasReady || (pid !== undefined && pid === this.servingPid),
+      ...(services.kind === 'systemd' && { override }),
+    };
   }
 
   /** Clears the failure history once etcd is healthy or has been running for longer than `stableUptimeMs`. */

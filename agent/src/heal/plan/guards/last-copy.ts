@@ -1,10 +1,11 @@
 /** Keeps a replacement from discarding the last copy of an acknowledged write. */
 import type { WaitRule } from '@etcd-agent/protocol';
 import { isIsolated } from '../conditions.js';
-import { checkValidMs } from '../hazards.js';
 import type { LogComparison, ObservedState } from '../observed-state.js';
 import { type GuardResult, type HealOutcome, stepOutcome } from '../step.js';
 
+/** A replacement needs a comparison that is at most this old. */
+const comparisonAgeMsMax = 10_000;
 const kept = 'its data is moved aside and kept until you delete it';
 
 /** Returns how the local log relates to the cluster's. Some data needs no comparison. */
@@ -26,7 +27,7 @@ export function compareLogIfDue(
 ): HealOutcome | undefined {
   const log = localLog(observed);
   const isDue =
-    log.kind === 'notCompared' || (mustBeRecent && log.forMs > checkValidMs && !isIsolated(observed));
+    log.kind === 'notCompared' || (mustBeRecent && log.forMs > comparisonAgeMsMax && !isIsolated(observed));
   if (!isDue || observed.cluster.kind === 'unknown') return undefined;
   return stepOutcome(rule, { kind: 'compareLog' }, "checking that the cluster has this member's writes");
 }

@@ -43,12 +43,6 @@ describe('a stopped etcd with intact data', () => {
     });
   });
 
-  it('is checked again if the disk check is stale, because a backup may have been restored', () => {
-    expect(plannedStep(observed({ ...stoppedState(), disk: checked({ forMs: 60_000 }) }))).toEqual({
-      kind: 'checkDisk',
-    });
-  });
-
   it('is started despite an unreadable WAL header only if the agent has recorded a WAL for it', () => {
     const damaged = dataDirFacts({ wal: { kind: 'unreadable', why: 'checksum' } });
     expect(plannedStep(observed({ ...stoppedState(), data: damaged, disk: checked() }))).toEqual({
@@ -78,7 +72,7 @@ describe('a stopped etcd with intact data', () => {
         ...stoppedState(),
         peers: [unreachablePeer(0), unreachablePeer(1)],
         disk: checked(),
-        durations: { alone: forMs, unasked: forMs },
+        peerWait: { forMs, quorums: [] },
         ...change,
       });
     const started = {
@@ -91,9 +85,9 @@ describe('a stopped etcd with intact data', () => {
       expect(planHeal(isolated(5_000)).decision).toMatchObject(started);
     });
 
-    it('waits five minutes without quorum, because a stale disk could lose acknowledged writes', () => {
-      expectWaiting(isolated(299_000, { cluster: lost }), /starts anyway in 1 s.*no agent is responding/);
-      expect(planHeal(isolated(300_000, { cluster: lost })).decision).toMatchObject(started);
+    it('waits one minute without quorum, because a stale disk could lose acknowledged writes', () => {
+      expectWaiting(isolated(59_000, { cluster: lost }), /starts anyway in 1 s.*no agent is responding/);
+      expect(planHeal(isolated(60_000, { cluster: lost })).decision).toMatchObject(started);
     });
 
     it('reports why each agent is unreachable', () => {
@@ -126,31 +120,41 @@ describe('a stopped etcd with intact data', () => {
 
   describe('when only some other agents respond', () => {
     const withSomePeers = (
-      durations: ObservedState['durations'],
+      wait: Partial<NonNullable<ObservedState['peerWait']>>,
       peers: ObservedState['peers'],
       change: Partial<ObservedState> = {},
-    ) => observed({ ...stoppedState(), peers, disk: checked(), cluster: lost, durations, ...change });
+    ) =>
+      observed({
+        ...stoppedState(),
+        peers,
+        disk: checked(),
+        cluster: lost,
+        peerWait: { forMs: 0, quorums: [], ...wait },
+        ...change,
+      });
     const one = [unreachablePeer(0), peer(1)];
 
     it('waits one minute before starting if it could have formed a quorum with the unreachable nodes', () => {
-      expectWaiting(
-        withSomePeers({ unasked: 59_000, someUnasked: 59_000 }, one),
-        /starts anyway in 1 s.*waiting for etcd0, which/,
-      );
-      expect(planHeal(withSomePeers({ unasked: 60_000, someUnasked: 60_000 }, one)).decision).toMatchObject({
+      expectWaiting(withSomePeers({ forMs: 59_000 }, one), /starts anyway in 1 s.*waiting for etcd0, which/);
+      expect(planHeal(withSomePeers({ forMs: 60_000 }, one)).decision).toMatchObject({
         step: { kind: 'startEtcd', permit: 'boot' },
         why: expect.stringContaining('etcd0 could not be reached for 60 s'),
       });
     });
 
-    it("waits one minute from the first agent's response before starting, and at most five minutes in total", () => {
-      expectWaiting(withSomePeers({ unasked: 240_000, someUnasked: 1_000 }, one), /anyway in 59 s/);
-      expectWaiting(withSomePeers({ unasked: 299_000, someUnasked: 1_000 }, one), /anyway in 1 s/);
-      expect(plannedStep(withSomePeers({ unasked: 300_000, someUnasked: 1_000 }, one))).toEqual({
-        kind: 'startEtcd',
-        permit: 'boot',
-      });
-    });
+    it.each([
+      ['excluded the missing node', {}, 'startEtcd'],
+      ['included the missing node', { absent: [] }, undefined],
+      ['did not include this member', { serving: [] }, undefined],
+      ['is older than five minutes', { ageMs: 300_001 }, undefined],
+    ])(
+      "skips the wait only for a recent quorum with this member: a peer's last one %s",
+      (_, change, step) => {
+        const serving = [observed().localNode.memberId];
+        const quorums = [{ by: 'etcd1', ageMs: 300_000, serving, absent: ['etcd0'], ...change }];
+        expect(plannedStep(withSomePeers({ quorums }, one))?.kind).toBe(step);
+      },
+    );
 
     it('is started immediately if it cannot have formed a quorum with the unreachable nodes', () => {
       expect(plannedStep(withSomePeers({}, [peer(0), peer(1)]))).toEqual({
@@ -204,11 +208,6 @@ describe('a stopped etcd with intact data', () => {
       observed({ ...stoppedState(), disk, cluster: { kind: 'unknown', why: 'no leader', responding: 1 } }),
       /rolled back.*operator must decide/,
     );
-    // The operator may attach the correct disk in the meantime.
-    const old = { ...disk, forMs: 61_000 };
-    expect(plannedStep(observed({ ...stoppedState(), disk: old, cluster: lost }))).toEqual({
-      kind: 'checkDisk',
-    });
   });
 
   it.each<[string, Partial<ObservedState['service']>, RegExp]>([

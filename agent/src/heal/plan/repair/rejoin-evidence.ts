@@ -25,6 +25,7 @@ import { compareLogIfDue } from '../guards/last-copy.js';
 import type { ObservedState } from '../observed-state.js';
 import { blockOutcome, type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
 import { unresolvedDivergence } from './divergence-rules.js';
+import { overrideEvidence } from './start-rules.js';
 
 export interface RejoinEvidence {
   readonly kind: 'evidence';
@@ -41,10 +42,6 @@ export type RejoinFinding = RejoinEvidence | HealOutcome;
 
 /** Number of times that etcd must fail to start with a corruption error before its data is considered corrupt. */
 export const corruptExitsMin = 3;
-/**
- * How often to recheck a WAL that was found to be out of date, in case an operator has since attached the correct disk.
- */
-const rereadMs = 60_000;
 
 type RejoinRule = Extract<WaitRule, `rejoin${string}` | 'replaceMember'>;
 
@@ -229,18 +226,16 @@ function rejoinRolledBack(observed: ObservedState): RejoinFinding {
 function rejoinBehind(
   rule: 'rejoinCorrupt' | 'rejoinRolledBack',
   observed: ObservedState,
-  { position, remembered, why: end, damaged, forMs }: Extract<ObservedState['disk'], { kind: 'checked' }>,
+  { position, remembered, why: end, damaged }: Extract<ObservedState['disk'], { kind: 'checked' }>,
 ): RejoinFinding {
   const { cluster } = observed;
-  if (isStopped(observed) && forMs > rereadMs)
-    return stepOutcome(rule, { kind: 'checkDisk' }, 'rechecking the last WAL position');
   const evidence = {
     term: position?.term ?? '',
     index: position?.index ?? '',
     rememberedTerm: remembered?.term ?? '',
     rememberedIndex: remembered?.index ?? '',
     by: remembered?.by ?? '',
-    ...(damaged && { wal: 'damaged' }),
+    ...(damaged ? { wal: 'damaged' } : overrideEvidence(observed)),
   };
   const others =
     remembered === undefined || damaged

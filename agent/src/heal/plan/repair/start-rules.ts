@@ -1,30 +1,13 @@
 /** Decides when the healing loop starts etcd. Whether the data allows it is up to `decideDataUse`. */
-import { formatDuration, timers, type WaitCause } from '@etcd-agent/protocol';
-import { decideDataUse, type Finding, findingOf, type Hazard } from '../../../host/plan/data-use.js';
-import {
-  isEtcdRunning,
-  isIsolated,
-  isManuallyStopped,
-  isStopped,
-  unreachableQuorumPeers,
-} from '../conditions.js';
+import { type DecisionEvidence, formatDuration, type WaitCause } from '@etcd-agent/protocol';
+import { decideDataUse, type Hazard } from '../../../host/plan/data-use.js';
+import { isEtcdRunning, isManuallyStopped, isStopped } from '../conditions.js';
 import { findHazards } from '../hazards.js';
 import type { ObservedState } from '../observed-state.js';
 import { blockOutcome, type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
 import { crashCause, logCommandEvidence } from './crash-causes.js';
+import { findSilentPeers, unreachablePeersSuffix } from './silent-peers.js';
 
-/**
- * If the cluster has quorum but no other agent is reachable, how long to wait for an agent to respond before starting
- * etcd. A short wait is safe, because the other members already have every committed write.
- */
-const peerQueryMsMax = 5_000;
-/**
- * If the cluster has no quorum, how long to wait for other agents to confirm that this member's data is current before
- * starting etcd. A member with stale data could form a quorum with a lagging member, and committed writes would be
- * lost. The timeout allows for hosts that boot minutes apart after a power failure, but does not keep the cluster down
- * indefinitely.
- */
-const unreachablePeersMsMax = 5 * 60_000;
 const backoffMsMax = 60_000;
 
 /** The causes that select the advice for a refused start. Earlier rules report the other hazards. */
@@ -84,7 +67,10 @@ export function planStart(reason: 'boot' | 'repair', observed: ObservedState): H
     const silent = peers.flatMap((peer) =>
       peer.kind === 'silent' ? [[peer.node, peer.why.slice(0, 200)]] : [],
     );
-    return blockOutcome(cause ? `${rule}/${cause}` : rule, decision.why, Object.fromEntries(silent));
+    return blockOutcome(cause ? `${rule}/${cause}` : rule, decision.why, {
+      ...Object.fromEntries(silent),
+      ...(decision.hazard === 'silentPeers' && overrideEvidence(observed)),
+    });
   }
   // The backoff must not delay the repair of a damaged database.
   if (database?.kind === 'notChecked')
@@ -92,7 +78,11 @@ export function planStart(reason: 'boot' | 'repair', observed: ObservedState): H
   const backoff = startBackoff(rule, observed);
   if (backoff !== undefined) return backoff;
   if (database?.kind === 'checking')
-    return blockOutcome(rule, 'checking the database, which takes at most a minute');
+    return blockOutcome(
+      rule,
+      'checking the database, which takes at most a minute',
+      overrideEvidence(observed),
+    );
   if (decision.kind !== 'permitted' || disk.kind === 'notChecked')
     return stepOutcome(
       rule,
@@ -127,51 +117,6 @@ function startBackoff(rule: 'startEtcd' | 'resumeRepair', observed: ObservedStat
   );
 }
 
-function findSilentPeers(observed: ObservedState): Finding {
-  const { disk } = observed;
-  if (disk.kind === 'notChecked') return 'unchecked';
-  const delay = startDelayForPeers(observed);
-  return findingOf(
-    delay &&
-      `etcd starts anyway in ${formatDuration(delay.forMs)}; waiting for the other agents to rule out stale data (${disk.why}): ${delay.why}`,
-  );
-}
-
-/**
- * Returns how much longer to delay starting etcd, and why, or undefined if it can start now. The delay gives the other
- * agents time to report this member's last known raft position.
- */
-function startDelayForPeers(
-  observed: ObservedState,
-): { readonly forMs: number; readonly why: string } | undefined {
-  const { cluster, durations } = observed;
-  const wait = (forMs: number, why: string) => (forMs > 0 ? { forMs, why } : undefined);
-  const isolated = isIsolated(observed);
-  if (cluster.kind === 'known')
-    return isolated ? wait(peerQueryMsMax - (durations.alone ?? 0), 'no agent is responding') : undefined;
-  const unreachable = unreachableQuorumPeers(observed);
-  if (unreachable.length === 0) return undefined;
-  // Enforce an overall deadline, so that an intermittently reachable agent cannot extend the wait indefinitely.
-  const inAllMs = unreachablePeersMsMax - (durations.unasked ?? 0);
-  if (isolated) return wait(inAllMs, 'no agent is responding, and no quorum is reachable');
-  return wait(
-    Math.min(timers.someUnaskedMsMax - (durations.someUnasked ?? 0), inAllMs),
-    `no quorum is reachable; still waiting for ${namesOf(unreachable)}, which may have a record of this member's latest writes`,
-  );
-}
-
-/** Returns a message suffix that describes the unreachable agents, or '' if there is nothing to report. */
-function unreachablePeersSuffix(observed: ObservedState): string {
-  const { cluster, durations } = observed;
-  const seesQuorum = cluster.kind === 'known';
-  if (isIsolated(observed))
-    return `; no other agent could be reached for ${formatDuration((seesQuorum ? durations.alone : durations.unasked) ?? 0)}`;
-  const unreachable = seesQuorum ? [] : unreachableQuorumPeers(observed);
-  return unreachable.length === 0
-    ? ''
-    : `; ${namesOf(unreachable)} could not be reached for ${formatDuration(durations.unasked ?? 0)}`;
-}
-
-function namesOf(peers: ObservedState['peers']): string {
-  return peers.map(({ node }) => node).join(', ');
+export function overrideEvidence({ service: { override } }: ObservedState): DecisionEvidence {
+  return override === undefined ? {} : { override: override.slice(0, 500) };
 }

@@ -120,6 +120,15 @@ export const peerViewSchema = z.strictObject({
 });
 export type PeerView = z.infer<typeof peerViewSchema>;
 
+/** The last quorum in which an agent saw its own member serve. */
+export const lastQuorumSchema = z.strictObject({
+  ageMs: z.int().min(0),
+  serving: z.array(hexIdSchema).max(32),
+  /** The nodes whose agent and etcd were already silent before that observation, and have been ever since. */
+  absent: z.array(nameSchema).max(32),
+});
+export type LastQuorum = z.infer<typeof lastQuorumSchema>;
+
 /**
  * The largest database for which routine comparisons use HashKV, which blocks writes for about a second at this size.
  * Larger ones are compared page by page.

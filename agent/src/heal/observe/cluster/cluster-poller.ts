@@ -1,0 +1,63 @@
+/** Owns the connections to the members, and adds each observation of the cluster to the histories. */
+import type { MemberSpec } from '@etcd-agent/protocol';
+import { withoutPeerPins } from '../../../certificates/current-certificate.js';
+import type { AgentHost } from '../../../host/agent-host.js';
+import type { StoredIdentity } from '../../../host/state/store.js';
+import { localEndpoint } from '../../../member/local-endpoint.js';
+import type { StoredState } from '../local/stored-state.js';
+import { BackgroundProbe } from './background-probe.js';
+import { EtcdClients } from './etcd-clients.js';
+import { LastQuorumTracker } from './last-quorum.js';
+import type { ObservationHistory } from './observation-history.js';
+import { type ClusterObservation, observeCluster } from './observe-cluster.js';
+import type { ServedReadTracker } from './served-reads.js';
+
+export class ClusterPoller {
+  readonly lastQuorum = new LastQuorumTracker();
+  private readonly clients: EtcdClients;
+  private readonly backgroundProbe: BackgroundProbe;
+
+  constructor(
+    private readonly host: AgentHost,
+    private readonly history: ObservationHistory,
+    private readonly served: ServedReadTracker,
+    onResponse: () => void,
+  ) {
+    this.clients = new EtcdClients(host);
+    this.backgroundProbe = new BackgroundProbe(host.clock, onResponse);
+  }
+
+  async poll(
+    spec: MemberSpec,
+    identity: StoredIdentity,
+    { credentials, journal, state, pid, isReenrolled, watched }: StoredState,
+    light: boolean,
+  ): Promise<ClusterObservation> {
+    const { clock } = this.host;
+    const at = clock.now();
+    const fromMs = clock.monotonicMs();
+    const observation = await observeCluster(this.host, {
+      spec: isReenrolled ? withoutPeerPins(spec) : spec,
+      identity,
+      credentials,
+      clients: this.clients,
+      question: this.backgroundProbe,
+      locally: journal?.newId !== undefined,
+      ownEndpoint: await localEndpoint(watched, spec),
+      ownRuns: state.kind === 'active' || state.kind === 'activating',
+      light,
+      isStarting: state.kind !== 'active' && journal === undefined,
+    });
+    const untilMs = clock.monotonicMs();
+    this.history.add(observation, untilMs, fromMs);
+    this.lastQuorum.add(spec, observation, fromMs, untilMs);
+    const own = observation.endpoints.find(({ node }) => node === spec.node);
+    this.served.add(own, pid, { at, fromMs, untilMs });
+    return observation;
+  }
+
+  /** Closes the etcd connections. The next poll opens new ones. */
+  disconnect(): void {
+    this.clients.close();
+  }
+}

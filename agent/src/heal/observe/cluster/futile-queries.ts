@@ -1,0 +1,70 @@
+/**
+ * Ends an observation's wait for the queries that are known to time out, so that they do not delay a start. Each node is
+ * judged separately: counting the nodes that are down would miss a cluster that an operator has forced to be smaller.
+ */
+import type { MemberStatus } from '@etcd-agent/etcd';
+import type { Clock } from '@etcd-agent/platform';
+import type { PeerView } from '@etcd-agent/protocol';
+
+/** A report can be outdated, so the node still gets this long to refute it. */
+const graceMs = 250;
+
+type Target = 'agent' | 'etcd';
+
+export class FutileQueries {
+  private readonly listeners = new Set<() => void>();
+  private readonly views = new Map<string, PeerView>();
+  private readonly statuses = new Map<string, MemberStatus>();
+
+  constructor(private readonly clock: Pick<Clock, 'sleep'>) {}
+
+  noteView(node: string, view: PeerView): void {
+    this.views.set(node, view);
+    for (const listener of this.listeners) listener();
+  }
+
+  noteStatus(node: string, status: MemberStatus): void {
+    this.statuses.set(node, status);
+    for (const listener of this.listeners) listener();
+  }
+
+  /** Returns the result of `query`, or of `giveUp` if the query is futile. The query then runs out in the background. */
+  race<T>(target: Target, node: string, query: Promise<T>, giveUp: (why: string) => T): Promise<T> {
+    const finished = new AbortController();
+    let listener = (): void => {};
+    const futile = new Promise<string>((resolve) => {
+      const confirm = (): void => {
+        const why = this.reason(target, node);
+        if (why !== undefined) resolve(why);
+      };
+      listener = () => {
+        if (this.reason(target, node) !== undefined)
+          this.clock.sleep(graceMs, finished.signal).then(confirm, () => {});
+      };
+    });
+    this.listeners.add(listener);
+    listener();
+    return Promise.race([query, futile.then(giveUp)]).finally(() => {
+      this.listeners.delete(listener);
+      finished.abort();
+    });
+  }
+
+  private reason(target: Target, node: string): string | undefined {
+    const status = this.statuses.get(node);
+    const view = this.views.get(node);
+    if (status === undefined && view === undefined) return this.absence(node);
+    if (target === 'agent') return undefined;
+    if (status !== undefined) return status.leader === 'none' ? 'no leader' : undefined;
+    return view?.etcd === 'starting' ? 'etcd does not respond to its own agent either' : undefined;
+  }
+
+  private absence(node: string): string | undefined {
+    const sights = [...this.views.values()].flatMap((view) =>
+      view.sights.filter((each) => each.node === node),
+    );
+    const isAbsent =
+      sights.length > 0 && sights.every(({ agent, etcd }) => agent === 'silent' && etcd === 'silent');
+    return isAbsent ? 'the host does not respond to the other agents either' : undefined;
+  }
+}

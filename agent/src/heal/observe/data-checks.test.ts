@@ -1,0 +1,181 @@
+import { readFileSync, statSync, utimesSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { MemberId } from '@etcd-agent/etcd';
+import { FileError } from '@etcd-agent/platform';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { WalTracker } from '../../member/data/wal-tracker.js';
+import { writeFile } from '../../member/testing/fake-node.js';
+import type { ObservedState } from '../plan/observed-state.js';
+import { observed, peer, unreachablePeer } from '../plan/testdata/observed-states.js';
+import { StepFixture } from '../testing/step-fixture.js';
+import { DatabaseCheck } from './checks/database-check.js';
+import { ObservationHistory } from './cluster/observation-history.js';
+import { DataChecks } from './data-checks.js';
+
+let node: StepFixture;
+let tracker: WalTracker;
+let checks: DataChecks;
+function startAgent() {
+  tracker = new WalTracker(node.host);
+  const database = new DatabaseCheck(node.host, { onVerdict() {}, onDoubt() {} });
+  checks = new DataChecks(node.host, database, tracker, new ObservationHistory([]));
+}
+beforeEach(() => {
+  node = new StepFixture();
+  node.writeData();
+  node.host.database.check = async () => ({ kind: 'sound', warnings: [] });
+  startAgent();
+});
+
+/** Without `index`, no peer responds. With `pid`, etcd waits for its first quorum. */
+async function observe(index?: string, pid?: number, change: Partial<ObservedState> = {}) {
+  const remembered = [{ memberId: node.spec.memberId, term: '2', index: index ?? '' }];
+  const peers = [index === undefined ? unreachablePeer(0) : peer(0, { remembered })];
+  const facts = observed({
+    service: { ...observed().service, kind: pid ? 'activating' : 'conditionFailed', hasServed: false },
+    own: { kind: 'silent', why: '' },
+    cluster: { kind: 'unknown', why: '', responding: 0 },
+    ...change,
+  });
+  const { disk } = await checks.observe(node.spec, facts, { ...node.etcd.observation(), peers }, pid);
+  if (disk.kind === 'notChecked') return 'unchecked';
+  return disk.behind ? 'behind' : 'current';
+}
+async function check(index?: string, change?: Partial<ObservedState>) {
+  await checks.checkDisk(node.spec, undefined);
+  return observe(index, undefined, change);
+}
+/** Waits for the next tick of the file system's clock. */
+async function rewrite(entries: string) {
+  await sleep(15);
+  node.writeData({ entries: [...entries] });
+}
+const serving = { service: observed().service, own: observed().own };
+const override = () => writeFile(node.host.paths.diskVerified, '\n');
+
+describe('a read of the WAL', () => {
+  it('does not expire, and is compared with each new report', async () => {
+    expect(await check('3')).toBe('current');
+    node.nowMs += 3_600_000;
+    expect(await observe('3')).toBe('current');
+    expect(await observe('4')).toBe('behind');
+  });
+
+  it('is outdated by a copy that has the same size and modification time', async () => {
+    utimesSync(node.segment, 1, 1);
+    const { size, ino } = statSync(node.segment);
+    await check();
+    await sleep(15);
+    writeFile(node.segment, readFileSync(node.segment));
+    utimesSync(node.segment, 1, 1);
+    expect(statSync(node.segment)).toMatchObject({ size, ino });
+    expect(await observe()).toBe('unchecked');
+  });
+
+  it('eventually counts although another process keeps writing', async () => {
+    const results = [];
+    for (const entries of ['abcd', 'abcde', 'abcdef', 'abcdefg']) {
+      await check();
+      await rewrite(entries);
+      results.push(await observe());
+    }
+    expect(results).toEqual(['unchecked', 'unchecked', 'unchecked', 'current']);
+  });
+
+  it('serves the position, the WAL mark and the comparison with the cluster', async () => {
+    writeFile(node.host.paths.diskVerified, 'boot\n');
+    await tracker.follow({ pid: 1, dataDir: node.dataDir, memberId: node.spec.memberId as MemberId });
+    const cluster = await node.assess();
+    const logEntry = vi.fn(async () => null);
+    node.host.peers.logEntry = logEntry;
+    const readRange = vi.spyOn(node.host.files, 'readRange');
+    checks.readAhead(node.spec);
+    await checks.checkDisk(node.spec, cluster);
+    await checks.compareLog(node.spec, cluster);
+    expect(await check('3')).toBe('current');
+    expect(logEntry).toHaveBeenCalled();
+    expect(
+      readRange.mock.calls.filter(([path, offset]) => path === node.segment && offset === 0),
+    ).toHaveLength(1);
+  });
+
+  it('is discarded once etcd runs, unless etcd truncated its WAL', async () => {
+    await check();
+    expect(await observe('4', 1, serving)).toBe('unchecked');
+    vi.spyOn(tracker, 'hasForgotten').mockReturnValue(true);
+    expect(await observe('3', 1, serving)).toBe('behind');
+  });
+});
+
+it('a running etcd is behind only if an undamaged read after the observation shows it', async () => {
+  expect(await observe('3', 1)).toBe('unchecked');
+  node.writeData({ entries: ['a', 'b', 'third', 'd'] });
+  writeFile(
+    node.segment,
+    Buffer.from(readFileSync(node.segment, 'latin1').replace('third', 'THIRD'), 'latin1'),
+  );
+  expect(await observe('4', 1)).toBe('unchecked');
+  await rewrite('abcd');
+  expect(await observe('4', 1)).toBe('unchecked');
+  expect(await observe('5', 1)).toBe('behind');
+  expect(await observe(), 'after its stop').toBe('behind');
+});
+
+it('a report counts even if its sender has gone before the WAL is read', async () => {
+  await observe('4');
+  expect(await check()).toBe('behind');
+});
+
+it('an override that only skipped the wait does not cover a later proof', async () => {
+  override();
+  expect(await observe('5', 1)).toBe('behind');
+  expect(await observe('5', 1)).toBe('behind');
+});
+
+it('a proof that cannot be stored applies, and is stored later', async () => {
+  const write = vi
+    .spyOn(node.host.files, 'writeAtomic')
+    .mockRejectedValue(new FileError('write', '', 'ENOSPC', ''));
+  expect(await check('5')).toBe('behind');
+  write.mockRestore();
+  await observe();
+  startAgent();
+  expect(await check()).toBe('behind');
+});
+
+describe('a proven rollback', () => {
+  beforeEach(async () => {
+    await check('5');
+    startAgent();
+  });
+
+  it('outlasts its witness and the agent, until the right disk is back', async () => {
+    expect(await check()).toBe('behind');
+    await rewrite('abcd');
+    expect(await check()).toBe('behind');
+    await rewrite('abcde');
+    expect(await check()).toBe('current');
+  });
+
+  it('does not apply to the new member of a replacement or restore, but does after an undo', async () => {
+    const { data } = observed();
+    const replaced = { data: { ...data, wal: { ...data.wal, memberId: 'ff' } } as typeof data };
+    expect(await check(undefined, replaced)).toBe('current');
+    await observe(undefined, 1, { ...serving, ...replaced });
+    expect(await check()).toBe('behind');
+  });
+
+  it('applies to an etcd that started without an override', async () => {
+    writeFile(node.host.paths.diskVerified, 'boot\n');
+    expect(await observe(undefined, 1)).toBe('behind');
+  });
+
+  it("ends with the operator's override, which does not cover later writes", async () => {
+    await check();
+    override();
+    expect(await observe('5', 1)).toBe('unchecked');
+    startAgent();
+    expect(await check('5')).toBe('current');
+    expect(await check('6')).toBe('behind');
+  });
+});

@@ -1,0 +1,124 @@
+/** Runs the checks of the local data that precede a start or a replacement, and keeps their results. */
+import { FileError, ignoreErrors } from '@etcd-agent/platform';
+import type { MemberSpec } from '@etcd-agent/protocol';
+import { withoutPeerPins } from '../../certificates/current-certificate.js';
+import { awaitsCoordinatorTakeover } from '../../certificates/replaced-coordinator.js';
+import type { AgentHost } from '../../host/agent-host.js';
+import type { StoredIdentity } from '../../host/state/store.js';
+import type { WalTracker } from '../../member/data/wal-tracker.js';
+import { awaitsFirstQuorum } from '../plan/conditions.js';
+import type { ObservedState } from '../plan/observed-state.js';
+import type { HealStep } from '../plan/step.js';
+import type { DatabaseCheck } from './checks/database-check.js';
+import { RecordedPositions } from './checks/recorded-positions.js';
+import { WalCheck } from './checks/wal-check.js';
+import type { ObservationHistory } from './cluster/observation-history.js';
+import { type ClusterObservation, observePeers } from './cluster/observe-cluster.js';
+import { deriveDiskCheck } from './derive-state.js';
+import { readWalEndPosition } from './local/local-facts.js';
+import { LostWritesCheck, type ServingCluster } from './local/lost-writes.js';
+
+/** A database check that takes longer continues in the background. */
+const quickCheckMs = 1_000;
+
+type Facts = Pick<ObservedState, 'service' | 'own' | 'cluster' | 'data' | 'journal'>;
+
+export class DataChecks {
+  readonly positions: RecordedPositions;
+  private readonly wal: WalCheck;
+  private readonly lostWrites: LostWritesCheck;
+  private isRunning = false;
+
+  constructor(
+    private readonly host: AgentHost,
+    private readonly database: DatabaseCheck,
+    followedLog: WalTracker,
+    history: ObservationHistory,
+  ) {
+    this.positions = new RecordedPositions(host, history);
+    this.wal = new WalCheck(host, followedLog, this.positions);
+    this.lostWrites = new LostWritesCheck(host);
+  }
+
+  async observe(
+    spec: MemberSpec,
+    facts: Facts,
+    observation: ClusterObservation,
+    pid: number | undefined,
+  ): Promise<Pick<ObservedState, 'disk' | 'log' | 'database'>> {
+    const { service, own, cluster, data, journal } = facts;
+    const memberId = data.wal.kind === 'present' ? data.wal.memberId : spec.memberId;
+    const isServing = own.kind === 'answers' && own.healthy;
+    this.isRunning = pid !== undefined;
+    await this.positions.learn(memberId, observation.peers);
+    if (data.wal.kind === 'none' || isServing) this.lostWrites.forget();
+    if (pid !== undefined) {
+      this.wal.noteRunning(spec, service.kind === 'active');
+      await this.positions.noteRunning(memberId, pid, isServing);
+      if (journal === undefined && awaitsFirstQuorum(facts)) await this.wal.checkUnjoined(spec, pid);
+    } else if (await this.wal.noteStopped(spec)) this.lostWrites.forget();
+    const disk = this.wal.facts(memberId);
+    if (disk.kind === 'checked' && disk.position !== undefined)
+      await this.positions.compare(memberId, disk.position, pid);
+    return {
+      disk,
+      log: this.lostWrites.facts(spec, cluster.kind === 'known' ? observation : undefined),
+      database: await this.database.observe(spec.etcd.dataDir, service, pid),
+    };
+  }
+
+  /** Checks the database and the WAL of the stopped etcd. Later observations have the results. */
+  async checkDisk(spec: MemberSpec, cluster: ServingCluster | undefined): Promise<void> {
+    await Promise.all([
+      this.database.run(spec.etcd.dataDir, quickCheckMs),
+      this.wal.read(spec).then((end) => this.lostWrites.run(spec, end, cluster)),
+    ]);
+  }
+
+  /** Begins the reads that `checkDisk` needs, which also reports their errors. */
+  readAhead(spec: MemberSpec): void {
+    void Promise.allSettled([this.database.run(spec.etcd.dataDir, 0), this.wal.read(spec)]);
+  }
+
+  /** Unlike `checkDisk`, this is safe while etcd runs. */
+  async compareLog(spec: MemberSpec, cluster: ServingCluster): Promise<void> {
+    const read = this.isRunning ? readWalEndPosition(this.host, spec.etcd.dataDir) : this.wal.read(spec);
+    const end = await read.catch(ignoreErrors(FileError));
+    await this.lostWrites.run(spec, end ?? { position: undefined }, cluster);
+  }
+
+  /**
+   * Checks whether the stopped etcd has lost WAL entries, using the raft positions that the agents have recorded. The
+   * other etcd members are queried only if `cluster` is given, because a query to a member with no leader takes 2 s.
+   */
+  async compareDisk(
+    spec: MemberSpec,
+    identity: StoredIdentity | undefined,
+    cluster: ServingCluster | undefined,
+  ): Promise<Pick<ObservedState, 'disk' | 'log'>> {
+    const isReenrolled =
+      identity !== undefined && (await awaitsCoordinatorTakeover(this.host, spec, identity));
+    const trusted = isReenrolled ? withoutPeerPins(spec) : spec;
+    const [end, peers = []] = await Promise.all([
+      this.wal.read(spec),
+      identity && observePeers(this.host, { spec: trusted, identity, light: false }),
+    ]);
+    await this.positions.learn(spec.memberId, peers);
+    if (end.position !== undefined) await this.positions.compare(spec.memberId, end.position, undefined);
+    return {
+      disk: deriveDiskCheck(end, this.positions.of(spec.memberId)),
+      log: { ...(await this.lostWrites.run(spec, end, cluster)), forMs: 0 },
+    };
+  }
+
+  /** Discards the results, because etcd is about to write to the WAL. */
+  noteStart(): void {
+    this.wal.forget();
+    this.lostWrites.forget();
+  }
+
+  async noteStep(kind: HealStep['kind']): Promise<void> {
+    if (kind === 'quarantineData') this.database.forget();
+    if (kind === 'finishRepair') await this.lostWrites.clear();
+  }
+}

@@ -1,0 +1,34 @@
+/** Reads the state of the host that the healing guards check. */
+import type { MemberSpec } from '@etcd-agent/protocol';
+import type { AgentHost } from '../../../host/agent-host.js';
+import { hasLocalAddress } from '../../../member/addresses.js';
+import { dnsFacts, type NodeDnsLookup } from '../../plan/guards/dns-rules.js';
+import type { ClusterObservation } from '../cluster/observe-cluster.js';
+import type { HostFacts } from '../derive-state.js';
+
+export async function storageFacts(
+  { files, machine, paths }: AgentHost,
+  { etcd }: MemberSpec,
+): Promise<Pick<HostFacts, 'freeBytes' | 'freeInodes' | 'stateBytes' | 'ioPressure'>> {
+  const [freeBytes, freeInodes, stateBytes, pressure] = await Promise.all([
+    files.freeBytes(etcd.dataDir).catch(() => 0),
+    files.freeInodes(etcd.dataDir).catch(() => undefined),
+    files.freeBytes(paths.stateDir).catch(() => 0),
+    machine.pressure('io'),
+  ]);
+  const ioPressure = pressure.kind === 'known' ? pressure.someAvg10 : undefined;
+  return { freeBytes, freeInodes, stateBytes, ioPressure };
+}
+
+type AddressFacts = Pick<HostFacts, 'addressHere' | 'dnsProblem'>;
+
+export function addressFacts(
+  spec: MemberSpec,
+  { peers }: ClusterObservation,
+  lookups: readonly NodeDnsLookup[],
+  local: readonly string[],
+): AddressFacts {
+  const running = peers.filter(({ kind }) => kind === 'up').map(({ node }) => node);
+  const { problem, pointsElsewhere } = dnsFacts(lookups, { self: spec.node, running }, local);
+  return { addressHere: hasLocalAddress(spec, local) && !pointsElsewhere, dnsProblem: problem };
+}

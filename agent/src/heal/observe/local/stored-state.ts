@@ -1,0 +1,70 @@
+/** The local state that an observation reads before it queries the cluster. */
+import type { ServiceState } from '@etcd-agent/platform';
+import type { MemberSpec } from '@etcd-agent/protocol';
+import { awaitsCoordinatorTakeover } from '../../../certificates/replaced-coordinator.js';
+import type { AgentHost } from '../../../host/agent-host.js';
+import { pendingReplaceRequest, type StoredHealState } from '../../../host/state/heal-store.js';
+import type { RepairJournal } from '../../../host/state/repair-journal.js';
+import type { DataDirRecord, StoredIdentity } from '../../../host/state/store.js';
+import type { ObservedState } from '../../plan/observed-state.js';
+import type { NodeFilesReader } from '../checks/node-files.js';
+import type { Credentials } from '../cluster/etcd-clients.js';
+
+export interface StoredState {
+  readonly memory: StoredHealState;
+  readonly journal: RepairJournal | undefined;
+  readonly record: DataDirRecord | undefined;
+  readonly credentials: Credentials | undefined;
+  readonly state: ServiceState;
+  readonly pid: number | undefined;
+  readonly isReenrolled: boolean;
+  /** The host, with the read cache of this observation. */
+  readonly watched: AgentHost;
+}
+
+export async function readStoredState(
+  watched: AgentHost,
+  nodeFiles: NodeFilesReader,
+  spec: MemberSpec,
+  identity: StoredIdentity,
+  light: boolean,
+): Promise<StoredState> {
+  const { heal, store, services, clock } = watched;
+  const [memory, journal, record, { credentials }, state] = await Promise.all([
+    heal.read(),
+    heal.journal(),
+    store.dataDirRecord(),
+    nodeFiles.read(watched, spec, clock.monotonicMs()),
+    light ? services.observeCached() : services.observe(),
+  ]);
+  // Ignore the repair journal if it predates the cluster's most recent bootstrap.
+  const isSameIncarnation = journal?.bootstrapId === spec.cluster.bootstrapId;
+  return {
+    memory,
+    journal: isSameIncarnation ? journal : undefined,
+    record,
+    credentials,
+    state,
+    pid: 'pid' in state ? state.pid : undefined,
+    isReenrolled: await awaitsCoordinatorTakeover(watched, spec, identity),
+    watched,
+  };
+}
+
+export function memoryFacts(
+  memory: StoredHealState,
+  wallMs: number,
+): Pick<ObservedState, 'pause' | 'history' | 'relapsedMs' | 'fencedBy' | 'order'> {
+  const { pause, history, relapsedAt, fencedBy } = memory;
+  return {
+    pause: pause !== undefined && Date.parse(pause.until) > wallMs ? pause : undefined,
+    history: history.map(({ rule, startedAt, endedAt }) => ({
+      rule,
+      startedMs: Date.parse(startedAt),
+      endedMs: Date.parse(endedAt),
+    })),
+    relapsedMs: relapsedAt === undefined ? undefined : Date.parse(relapsedAt),
+    fencedBy,
+    order: pendingReplaceRequest(memory, wallMs),
+  };
+}
