@@ -31,7 +31,7 @@ function defineTests(lab: Lab): void {
     const words = ['status', '-o', 'json'];
     return pollUntil(id, waitMsMax, async () => {
       const { stdout } = await (host?.run('etcd-agent', ...words) ?? lab.coordinator(words));
-      const diagnosis: Problem[] = JSON.parse(stdout).diagnosis;
+      const diagnosis: Problem[] = JSON.parse(stdout)[host ? 'diagnosis' : 'problems'];
       const value = diagnosis.find(
         (each) => each.id === id && each.nodes.length === nodes.length && each.alternatives.length > 0,
       );

@@ -72,14 +72,16 @@ describe('a read of the WAL', () => {
     expect(await observe()).toBe('unchecked');
   });
 
-  it('eventually counts although another process keeps writing', async () => {
+  it('eventually counts although another process keeps writing, but proves no rollback', async () => {
     const results = [];
     for (const entries of ['abcd', 'abcde', 'abcdef', 'abcdefg']) {
       await check();
       await rewrite(entries);
-      results.push(await observe());
+      results.push(await observe(String(entries.length)));
     }
     expect(results).toEqual(['unchecked', 'unchecked', 'unchecked', 'current']);
+    const service = { ...observed().service, kind: 'conditionFailed', isStartWaiting: true } as const;
+    expect(await observe('7', undefined, { service }), 'a requested start').toBe('unchecked');
   });
 
   it('serves the position, the WAL mark and the comparison with the cluster', async () => {

@@ -56,9 +56,9 @@ export class DataChecks {
       this.wal.noteRunning(spec, service.kind === 'active');
       await this.positions.noteRunning(memberId, pid, isServing);
       if (journal === undefined && awaitsFirstQuorum(facts)) await this.wal.checkUnjoined(spec, pid);
-    } else if (await this.wal.noteStopped(spec)) this.lostWrites.forget();
+    } else if (await this.wal.noteStopped(spec, service.isStartWaiting === true)) this.lostWrites.forget();
     const disk = this.wal.facts(memberId);
-    if (disk.kind === 'checked' && disk.position !== undefined)
+    if (disk.kind === 'checked' && disk.behind && disk.position !== undefined)
       await this.positions.compare(memberId, disk.position, pid);
     return {
       disk,

@@ -11,7 +11,7 @@ import type { AgentHost } from '../../../host/agent-host.js';
 import { fileVersion } from '../../../host/cached-files.js';
 import type { WalTracker } from '../../../member/data/wal-tracker.js';
 import type { DiskCheck } from '../../plan/observed-state.js';
-import { deriveDiskCheck } from '../derive-state.js';
+import { deriveDiskCheck, type RecordedPosition } from '../derive-state.js';
 import { readWalEndPosition, type WalEndPosition } from '../local/local-facts.js';
 import type { RecordedPositions } from './recorded-positions.js';
 
@@ -31,12 +31,16 @@ interface Read {
   /** Identifies the segments as they were before the read. */
   readonly version: string;
   readonly done: Promise<CheckedWalEnd>;
+  /** The positions that were known before the read. Later ones say nothing about a WAL that has grown since. */
+  readonly recorded: readonly RecordedPosition[];
+  isOutdated?: true;
   result?: { readonly end: CheckedWalEnd; readonly atMs: number };
 }
 
 export class WalCheck {
   private stopped: Read | undefined;
   private quickChanges = 0;
+  private wasStartWaiting = false;
   /** Set if the running etcd has lost entries. */
   private running: CheckedWalEnd | undefined;
   /** The WAL of this etcd process is known to reach at least this far. The PID is unknown before a start. */
@@ -51,7 +55,8 @@ export class WalCheck {
   /** Reads the WAL of the stopped etcd, unless these segments have been read or are being read. */
   async read(spec: MemberSpec): Promise<CheckedWalEnd> {
     const version = await this.version(spec);
-    if (this.stopped?.version !== version) this.stopped = { version, done: this.scan(spec) };
+    if (this.stopped?.version !== version)
+      this.stopped = { version, recorded: this.positions.of(spec.memberId), done: this.scan(spec) };
     const read = this.stopped;
     try {
       const end = await read.done;
@@ -65,7 +70,10 @@ export class WalCheck {
   }
 
   /** Call this while etcd has no process. Returns true if the last read is outdated, and has been discarded. */
-  async noteStopped(spec: MemberSpec): Promise<boolean> {
+  async noteStopped(spec: MemberSpec, isStartWaiting: boolean): Promise<boolean> {
+    // The operator may have replaced the data just before requesting the start.
+    if (isStartWaiting && !this.wasStartWaiting) this.quickChanges = 0;
+    this.wasStartWaiting = isStartWaiting;
     // A member that was stopped because it is behind must not pass for an unchecked one.
     if (this.running !== undefined) await this.read(spec).catch(ignoreErrors(FileError));
     this.running = undefined;
@@ -76,6 +84,7 @@ export class WalCheck {
       if (!isRecent) this.quickChanges = 0;
       return false;
     }
+    read.isOutdated = true;
     if (isRecent && this.quickChanges >= quickChangesMax) return false;
     this.quickChanges += 1;
     if (this.stopped === read) this.stopped = undefined;
@@ -118,7 +127,11 @@ export class WalCheck {
 
   facts(memberId: string): DiskCheck {
     const end = this.stopped?.result?.end ?? this.running;
-    return end === undefined ? { kind: 'notChecked' } : deriveDiskCheck(end, this.positions.of(memberId));
+    if (end === undefined) return { kind: 'notChecked' };
+    return deriveDiskCheck(
+      end,
+      this.stopped?.isOutdated ? this.stopped.recorded : this.positions.of(memberId),
+    );
   }
 
   private async scan({ memberId, etcd: { dataDir } }: MemberSpec): Promise<CheckedWalEnd> {
