@@ -47,7 +47,11 @@ type Pass = 'once' | 'withoutLearners' | 'all';
 export function scenarioJobs(pass: Pass): SimulationJob[] {
   return scenarios.flatMap(({ name, faults, needsLearners }, at) => {
     const isRestore = faults.some(({ fault }) => fault.kind === 'restore');
-    const able = versions.filter((version) => !needsLearners || version !== versionWithoutLearners);
+    const movesNode = faults.some(({ fault }) => fault.kind === 'moveNode');
+    const able = versions
+      .filter((version) => !needsLearners || version !== versionWithoutLearners)
+      // The coordinator refuses to change an address on this version.
+      .filter((version) => !movesNode || version !== '3.5.16');
     const selected = roundRobin(able, at);
     const isIn = {
       once: (version: string) => version === selected,
