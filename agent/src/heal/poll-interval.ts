@@ -32,7 +32,8 @@ export function pollIntervalMs(
   const { cluster } = assessment.observed;
   // Half of the status requests to a slow member time out, so rare polls would miss the advancing commit index.
   const isSlow = cluster.kind === 'unknown' && cluster.quorum !== undefined;
-  return inactiveMs < 60_000 || isSlow ? retryMs : idleMs;
+  const isStartDue = assessment.plan.waiting.at(-1)?.cause === 'askingOthers';
+  return inactiveMs < 60_000 || isSlow || isStartDue ? retryMs : idleMs;
 }
 
 export function backoffMs(failures: number): number {

@@ -175,6 +175,8 @@ describe('a proven rollback', () => {
   it("ends with the operator's override, which does not cover later writes", async () => {
     await check();
     override();
+    const service = { ...observed().service, kind: 'activating' } as const;
+    expect(await observe('5', undefined, { service }), 'before etcd has a process').toBe('unchecked');
     expect(await observe('5', 1)).toBe('unchecked');
     startAgent();
     expect(await check('5')).toBe('current');

@@ -7,7 +7,7 @@ import type { AgentHost } from '../../host/agent-host.js';
 import type { StoredIdentity } from '../../host/state/store.js';
 import type { WalTracker } from '../../member/data/wal-tracker.js';
 import { awaitsFirstQuorum } from '../plan/conditions.js';
-import type { ObservedState } from '../plan/observed-state.js';
+import type { DiskCheck, ObservedState } from '../plan/observed-state.js';
 import type { HealStep } from '../plan/step.js';
 import type { DatabaseCheck } from './checks/database-check.js';
 import { RecordedPositions } from './checks/recorded-positions.js';
@@ -57,7 +57,9 @@ export class DataChecks {
       await this.positions.noteRunning(memberId, pid, isServing);
       if (journal === undefined && awaitsFirstQuorum(facts)) await this.wal.checkUnjoined(spec, pid);
     } else if (await this.wal.noteStopped(spec, service.isStartWaiting === true)) this.lostWrites.forget();
-    const disk = this.wal.facts(memberId);
+    // Until etcd has a process, the unit's script decides. It lets an operator's override pass, and nothing else.
+    const isInScript = service.kind === 'activating' && pid === undefined;
+    const disk: DiskCheck = isInScript ? { kind: 'notChecked' } : this.wal.facts(memberId);
     if (disk.kind === 'checked' && disk.behind && disk.position !== undefined)
       await this.positions.compare(memberId, disk.position, pid);
     return {

@@ -7,6 +7,7 @@ import { localEndpoint } from '../../../member/local-endpoint.js';
 import type { StoredState } from '../local/stored-state.js';
 import { BackgroundProbe } from './background-probe.js';
 import { EtcdClients } from './etcd-clients.js';
+import { FutileQueries } from './futile-queries.js';
 import { LastQuorumTracker } from './last-quorum.js';
 import type { ObservationHistory } from './observation-history.js';
 import { type ClusterObservation, observeCluster } from './observe-cluster.js';
@@ -14,6 +15,7 @@ import type { ServedReadTracker } from './served-reads.js';
 
 export class ClusterPoller {
   readonly lastQuorum = new LastQuorumTracker();
+  private readonly respondedMs = new Map<string, number>();
   private readonly clients: EtcdClients;
   private readonly backgroundProbe: BackgroundProbe;
 
@@ -36,6 +38,7 @@ export class ClusterPoller {
     const { clock } = this.host;
     const at = clock.now();
     const fromMs = clock.monotonicMs();
+    const isStarting = state.kind !== 'active' && journal === undefined;
     const observation = await observeCluster(this.host, {
       spec: isReenrolled ? withoutPeerPins(spec) : spec,
       identity,
@@ -46,7 +49,7 @@ export class ClusterPoller {
       ownEndpoint: await localEndpoint(watched, spec),
       ownRuns: state.kind === 'active' || state.kind === 'activating',
       light,
-      isStarting: state.kind !== 'active' && journal === undefined,
+      ...(isStarting && { futile: new FutileQueries(clock, this.respondedMs) }),
     });
     const untilMs = clock.monotonicMs();
     this.history.add(observation, untilMs, fromMs);

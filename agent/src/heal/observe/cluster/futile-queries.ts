@@ -8,6 +8,8 @@ import type { PeerView } from '@etcd-agent/protocol';
 
 /** A report can be outdated, so the node still gets this long to refute it. */
 const graceMs = 250;
+/** Otherwise, two starting agents would keep confirming to each other that a distant host is silent. */
+const responseValidMs = 15_000;
 
 type Target = 'agent' | 'etcd';
 
@@ -16,16 +18,20 @@ export class FutileQueries {
   private readonly views = new Map<string, PeerView>();
   private readonly statuses = new Map<string, MemberStatus>();
 
-  constructor(private readonly clock: Pick<Clock, 'sleep'>) {}
+  /** @param respondedMs when each node last responded, even too late. It outlasts this observation. */
+  constructor(
+    private readonly clock: Clock,
+    private readonly respondedMs: Map<string, number>,
+  ) {}
 
   noteView(node: string, view: PeerView): void {
     this.views.set(node, view);
-    for (const listener of this.listeners) listener();
+    this.noteResponse(node);
   }
 
   noteStatus(node: string, status: MemberStatus): void {
     this.statuses.set(node, status);
-    for (const listener of this.listeners) listener();
+    this.noteResponse(node);
   }
 
   /** Returns the result of `query`, or of `giveUp` if the query is futile. The query then runs out in the background. */
@@ -50,6 +56,11 @@ export class FutileQueries {
     });
   }
 
+  private noteResponse(node: string): void {
+    this.respondedMs.set(node, this.clock.monotonicMs());
+    for (const listener of this.listeners) listener();
+  }
+
   private reason(target: Target, node: string): string | undefined {
     const status = this.statuses.get(node);
     const view = this.views.get(node);
@@ -60,6 +71,9 @@ export class FutileQueries {
   }
 
   private absence(node: string): string | undefined {
+    const respondedMs = this.respondedMs.get(node);
+    if (respondedMs !== undefined && this.clock.monotonicMs() - respondedMs < responseValidMs)
+      return undefined;
     const sights = [...this.views.values()].flatMap((view) =>
       view.sights.filter((each) => each.node === node),
     );

@@ -1,10 +1,12 @@
 import { setImmediate } from 'node:timers/promises';
 import type { EtcdAdmin } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
+import type { PeerView } from '@etcd-agent/protocol';
 import { expect, test } from 'vitest';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { FakeCluster } from '../../testing/fake-cluster.js';
 import { BackgroundProbe } from './background-probe.js';
+import { FutileQueries } from './futile-queries.js';
 import { type ObservationOptions, observeCluster, readAlarms } from './observe-cluster.js';
 
 test('a slow etcd is not treated as unresponsive after it starts', async () => {
@@ -67,10 +69,22 @@ test.each([
       spec: { node: 'a', agents: ['b', 'c'].map((name) => ({ name, clientURLs: [name] })) },
       credentials: {},
       clients: { at: async () => admin },
-      isStarting: true,
+      futile: new FutileQueries(host.clock, new Map()),
     } as unknown as ObservationOptions,
   );
   expect(endpoints[1]!.list !== undefined).toBe(waits);
+});
+
+test('a host whose response came too late is awaited in the next observation', async () => {
+  const clock = { ...systemClock, sleep: async () => {} };
+  const respondedMs = new Map();
+  const view = { sights: [sight] } as PeerView;
+  for (const expected of ['abandoned', 'awaited']) {
+    const futile = new FutileQueries(clock, respondedMs);
+    futile.noteView('b', view);
+    expect(await futile.race('agent', 'c', setImmediate('awaited'), () => 'abandoned')).toBe(expected);
+    futile.noteView('c', view);
+  }
 });
 
 test('one failing member does not hide an alarm', async () => {

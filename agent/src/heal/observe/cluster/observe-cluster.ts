@@ -8,7 +8,7 @@ import type { AgentHost, AgentSpecEntry } from '../../../host/agent-host.js';
 import type { StoredIdentity } from '../../../host/state/store.js';
 import type { BackgroundProbe } from './background-probe.js';
 import { type Credentials, type EtcdClients, observeTimeoutMs } from './etcd-clients.js';
-import { FutileQueries } from './futile-queries.js';
+import type { FutileQueries } from './futile-queries.js';
 
 export interface EndpointObservation {
   readonly node: string;
@@ -60,17 +60,14 @@ export interface ObservationOptions {
    * delay etcd's writes. The results can confirm that the cluster is healthy, but the agent must not act on them.
    */
   readonly light: boolean;
-  /** If true, does not wait for futile queries. */
-  readonly isStarting?: boolean;
+  /** If given, the observation does not wait for futile queries. */
+  readonly futile?: FutileQueries;
 }
-
-type QueryOptions = ObservationOptions & { readonly futile?: FutileQueries };
 
 export async function observeCluster(
   host: AgentHost,
-  requested: ObservationOptions,
+  options: ObservationOptions,
 ): Promise<ClusterObservation> {
-  const options = { ...requested, ...(requested.isStarting && { futile: new FutileQueries(host.clock) }) };
   const { spec } = options;
   // The local member is timed first. A read on a follower would wait for a stalled leader to run, and so hide the stall.
   const ownFirst = [...spec.agents].sort(
@@ -96,7 +93,7 @@ export async function observeCluster(
 /** Queries only the peer agents, not etcd. */
 export function observePeers(
   host: Timer & Pick<AgentHost, 'peers'>,
-  { spec, identity, light, futile }: Pick<QueryOptions, 'spec' | 'identity' | 'light' | 'futile'>,
+  { spec, identity, light, futile }: Pick<ObservationOptions, 'spec' | 'identity' | 'light' | 'futile'>,
 ): Promise<readonly PeerObservation[]> {
   const others = spec.agents.filter(({ name }) => name !== spec.node);
   const query = async (peer: AgentSpecEntry): Promise<PeerObservation> => {
@@ -144,7 +141,7 @@ async function mapAsync<T, R>(
 async function observeAnyOf(
   node: string,
   [first, ...others]: readonly string[],
-  options: QueryOptions,
+  options: ObservationOptions,
   host: Timer,
 ): Promise<EndpointObservation> {
   const observation = await observeEndpoint(node, first!, options, host);
@@ -156,7 +153,7 @@ async function observeAnyOf(
 async function observeEndpoint(
   node: string,
   endpoint: string,
-  options: QueryOptions,
+  options: ObservationOptions,
   host: Timer,
 ): Promise<EndpointObservation> {
   const { credentials, clients, question, spec, locally, ownRuns, light, futile } = options;
@@ -223,13 +220,13 @@ async function observeEndpoint(
     futile === undefined || isOwn
       ? orFailure(request)
       : futile.race('etcd', node, orFailure(request), giveUp);
-  const queryStatus = async (): Promise<MemberStatus | undefined> => {
-    const response = await unlessFutile(admin.status());
-    if (response !== undefined) futile?.noteStatus(node, response);
+  const queryStatus = async (): Promise<MemberStatus> => {
+    const response = await admin.status();
+    futile?.noteStatus(node, response);
     return response;
   };
   const [[status, responseMs], [list, readMs], local] = await Promise.all([
-    timed(host, queryStatus),
+    timed(host, () => unlessFutile(queryStatus())),
     timed(host, () => unlessFutile(admin.memberList({ linearizable: true }))),
     locally ? orFailure(admin.memberList({ linearizable: false })) : undefined,
   ]);
