@@ -10,7 +10,6 @@ import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { eventsSince, initCoordinator } from './lab/operator.js';
 import { blockPort, healPartitions } from './lab/partition.js';
-import type { HostName } from './lab/paths.js';
 import { unitProperty } from './lab/services.js';
 
 await hostSuite(() => {}, defineTests, { equip: () => agentFromPackage });
@@ -100,20 +99,29 @@ function defineTests(lab: Lab): void {
 
   test('two reverted members stay stopped without the intact host, also after a reboot, until the override', async () => {
     const reverted = [etcd0, etcd1];
+    // The copies must know the member that the previous test has added.
+    await copyDisk(etcd0, world, lab.hosts);
     await revert(
       new Map(await Promise.all(reverted.map(async (host) => [host, await copyDisk(host, world)] as const))),
     );
     await waitForProblem('diskRolledBack', reverted);
     await etcd2.powerCut();
     await Promise.all(reverted.map(reboot));
-    const { alternatives } = await waitForProblem('diskRolledBack', reverted);
+    await waitForProblem('diskRolledBack', reverted);
     await sleep(65_000);
     expect(await Promise.all(reverted.map(pidOf))).toEqual(['0', '0']);
-    for (const name of alternatives[0]!.hosts) {
-      await lab.host(name as HostName).sh(alternatives[0]!.command!);
+    const overriddenMs = Date.now();
+    for (const [at, host] of reverted.entries()) {
+      const { alternatives } = await waitForProblem('diskRolledBack', reverted.slice(at));
+      expect(alternatives[0]!.hosts).toContain(host.name);
+      await host.sh(alternatives[0]!.command!);
       // The agent polls several times while its member waits for the other one.
       await sleep(12_000);
     }
     await world.application.waitForWrite(etcd0);
+    expect(eventsSince(lab, overriddenMs).filter(({ kind }) => kind === 'operator')).toMatchObject([
+      { node: 'etcd0' },
+      { node: 'etcd1' },
+    ]);
   });
 }

@@ -76,6 +76,12 @@ export class Healer {
     this.served = served;
     this.conditions = new ActiveConditions(host.clock);
     this.observer = new Observer(host, observationHistory, served, walTracker, () => this.wake());
+    this.observer.data.positions.onOverride = ({ by, index }) =>
+      events.record(
+        'operator',
+        'rejoinRolledBack',
+        `an operator started etcd on a rolled-back disk, although ${by} had seen this member at index ${index}`,
+      );
     this.gate = new DataGate(host, {
       observer: this.observer,
       walTracker,

@@ -15,6 +15,7 @@ report_seconds=15
 hash_valid_seconds=60
 
 override="echo >$verified && systemctl start etcd"
+skip="if no other node has newer data, which could be lost, skip the wait: $override"
 
 # Prints the binary, CAs and settings that etcd would start with.
 configuration() {
@@ -253,7 +254,7 @@ wait_for_agent() {
             silent_at=$((now + agent_silent_seconds))
             if test "$now" -ge "$report_at"; then
                 printf 'etcd-agent: %s\n' "$reason"
-                test "$verdict" = wait && has_wal && echo "if no other node has newer data, skip the wait: $override"
+                test "$verdict" = wait && has_wal && echo "$skip"
                 report_at=$((now + report_seconds))
             fi
         fi
@@ -273,7 +274,7 @@ wait_at_boot() {
     test "$end" -ge $((now + agent_silent_seconds)) || end=$((now + agent_silent_seconds))
     if has_boot_permit && test "$now" -lt "$grace_end"; then
         echo "if the agent is not working in $((grace_end - now)) s, etcd starts without the verification"
-        echo "if no other node has newer data, skip the wait: $override"
+        echo "$skip"
     fi
     wait_for_agent "$grace_end" "$end" && return
     # An agent that cannot delete the permit, for example on a read-only disk, has still left its verdict.

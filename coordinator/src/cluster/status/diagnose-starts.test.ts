@@ -41,6 +41,14 @@ test.each([{}, paused, watch])('a wait shows its reason, and how to skip it at w
   });
 });
 
+test('the override remains an alternative while the quorum needs the rolled-back member, and no longer', () => {
+  const n1: StagedNode = { etcd: 'silent', waits: [waitOf('rejoinRolledBack/diskBehind')] };
+  const alternativesWith = (n2: StagedNode) =>
+    diagnosisOf({ n0: survivor, n1, n2 }).problems.find(({ id }) => id === 'diskRolledBack')?.alternatives;
+  expect(alternativesWith(lost)).toMatchObject([{ hosts: ['n1'] }]);
+  expect(alternativesWith(survivor)).toEqual([]);
+});
+
 describe('if a majority was rolled back, recover comes first, and the alternative starts', () => {
   const view = (ids: string) => ({
     remembered: [...ids].map((memberId) => ({ memberId, term: '2', index: '1' })),

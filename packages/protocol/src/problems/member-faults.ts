@@ -155,17 +155,16 @@ function repair(context: ActionContext, override?: string | number | boolean): A
 const defaultOverride = 'echo >/run/etcd-agent/cleared && systemctl start --no-block etcd';
 
 function repairRollback(context: ActionContext): Actions {
-  const { releasable, evidence } = context;
-  if (releasable?.length === 0) return repair(context);
-  const [first, startAnyway] = repair(
-    { ...context, hosts: releasable ?? context.hosts },
-    evidence.override ?? defaultOverride,
+  const { releasable, recovery, evidence } = context;
+  const hosts = releasable ?? (recovery === undefined ? [] : context.hosts);
+  if (hosts.length === 0) return repair(context);
+  const startAnyway = conditional(
+    'to start etcd anyway, and lose the writes that no running member has',
+    taskAction(hosts, `copy ${context.dataDir}, then run`, String(evidence.override ?? defaultOverride)),
   );
-  if (startAnyway === undefined) return [first];
-  if (context.recovery === undefined) return [first, startAnyway];
   const caution =
     releasable === undefined ? 'only on the hosts that coordinator status names' : 'on no other host';
-  return [first, { ...startAnyway, text: `${startAnyway.text}   # ${caution}` }];
+  return [...repair(context), { ...startAnyway, text: `${startAnyway.text}   # ${caution}` }];
 }
 
 /** These guards also refuse `member replace`. Another problem has the step that satisfies them. */

@@ -22,6 +22,7 @@ const proofSchema = z.object({
 type Proof = z.infer<typeof proofSchema>;
 
 export class RecordedPositions {
+  onOverride: (lost: RecordedPosition) => Promise<unknown> = async () => {};
   private readonly file: StateFile<Proof>;
   private loading: Promise<void> | undefined;
   private proof: Proof | undefined;
@@ -95,8 +96,10 @@ export class RecordedPositions {
     // An undone restore brings the previous member back, so its proof stays.
     if (proof?.memberId !== memberId || proof.isOverridden) return;
     const approval = await readDiskVerified(this.host.files, this.host.paths.diskVerified);
-    if (approval?.bootId === '' && proof.pid !== pid) await this.save({ ...proof, isOverridden: true });
-    else if (isServing) await this.save(undefined);
+    if (approval?.bootId === '' && proof.pid !== pid) {
+      await this.save({ ...proof, isOverridden: true });
+      await this.onOverride(proof).catch(ignoreErrors(FileError));
+    } else if (isServing) await this.save(undefined);
   }
 
   /** If the disk is full, the proof applies from memory until it can be written. */

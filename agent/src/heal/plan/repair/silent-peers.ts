@@ -31,7 +31,7 @@ export function unreachablePeersSuffix(observed: ObservedState): string {
   const witness = findWitness(observed);
   if (witness !== undefined) return `; ${witness} served in this member's last quorum, without ${missing}`;
   const subject = isIsolated(observed) ? 'no other agent could' : `${missing} could not`;
-  return `; ${subject} be reached for ${formatDuration(waitedMs(observed))}`;
+  return `; ${subject} be reached for ${formatDuration(waitedMs(observed))}, so a rollback is not ruled out`;
 }
 
 function missingNodes(observed: ObservedState): string[] {

@@ -56,7 +56,7 @@ export function survivorTable({ candidates, empty, silent }: ObservedDisks): str
       behind === undefined
         ? []
         : [
-            `${node}: its disk was rolled back: ${behind.by} previously saw this member at raft index ${behind.index}`,
+            `${node}: its disk was rolled back: the agent on ${behind.by} has a record of this member at raft index ${behind.index}`,
           ],
     ),
   ];

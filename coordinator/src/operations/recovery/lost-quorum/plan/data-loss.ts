@@ -138,7 +138,7 @@ function furtherSentences(
   const sentences: string[] = [];
   if (missing !== undefined)
     sentences.push(
-      `At least ${entries(missing.entries)} in the raft log will be lost: the agent on ${missing.by} saw member ${missing.memberId} at index ${missing.index}, but ${node} can be recovered only up to ${keptIndex}.`,
+      `At least ${entries(missing.entries)} in the raft log will be lost: the agent on ${missing.by} has a record of member ${missing.memberId} at index ${missing.index}, but ${node} can be recovered only up to ${keptIndex}.`,
     );
   if (unconfirmed !== '0')
     sentences.push(

@@ -387,7 +387,7 @@ describe('the recovery preview', () => {
       If you recover from etcd0:
         - Incomplete. The result ends at raft entry 162.
         - All writes acknowledged before 2026-01-31T10:00:00.000Z (etcd0's clock) are kept. An unknown number of later writes may be lost.
-        - At least 8 entries in the raft log will be lost: the agent on etcd0 saw member a000000000000004 at index 170, but etcd0 can be recovered only up to 162.
+        - At least 8 entries in the raft log will be lost: the agent on etcd0 has a record of member a000000000000004 at index 170, but etcd0 can be recovered only up to 162.
         - The whole raft log on etcd0 is kept, including 2 entries not marked as committed. Writes that timed out may therefore take effect.
         - etcd3, etcd4 cannot form a quorum, but clients connected only to those hosts may read stale data until the agents there are back online.
         - etcd is still running on etcd4: stop it first.
