@@ -62,6 +62,11 @@ describe('if a majority was rolled back, recover comes first, and the alternativ
 
   test.each<[string, Staged, string[][]]>([
     ['only the longer log', { n0: reverted('2', '9'), n1: reverted('2', '10'), n2: newest }, [['n1']]],
+    [
+      'one if a copy has not recorded every member',
+      { n0: reverted('2', '9', 'ab'), n1: reverted('2', '10'), n2: newest },
+      [['n1']],
+    ],
     ['only the later term', { n0: reverted('3', '9'), n1: reverted('2', '10'), n2: newest }, [['n0']]],
     [
       'the two newest of three',

@@ -12,10 +12,7 @@ export function releasableMembers(
   faults: readonly MemberFinding[],
   missingVotes: number,
 ): string[] {
-  const memberships = nodes.flatMap(
-    ({ report }) => (report?.healing && membershipOf(report.healing.view)) || [],
-  );
-  if (new Set(memberships).size > 1) return [];
+  if (!haveSameMembers(nodes.flatMap(({ report }) => report?.healing?.view ?? []))) return [];
   return faults
     .filter(({ id }) => id === 'diskRolledBack')
     .sort((a, b) => compareRaftPositions(walEndOf(b), walEndOf(a)))
@@ -23,14 +20,19 @@ export function releasableMembers(
     .map(({ member }) => member.node);
 }
 
-/** An agent's state is reverted with its host, and lists the members that it saw serve most recently last. */
-function membershipOf({ remembered, sights, unwanted }: PeerView): string {
-  const size = 1 + sights.filter(({ node }) => !unwanted.includes(node)).length;
-  return remembered
-    .slice(-size)
-    .map(({ memberId }) => memberId)
-    .sort()
-    .join();
+/**
+ * An agent's state is reverted with its host, and ends with the members that it saw serve most recently. It may lack some,
+ * so only a surplus ID shows that a member was replaced between two copies.
+ */
+function haveSameMembers(views: readonly PeerView[]): boolean {
+  const sizeOf = ({ sights, unwanted }: PeerView): number =>
+    1 + sights.filter(({ node }) => !unwanted.includes(node)).length;
+  const configured = views.filter(({ memberId }) => memberId !== null);
+  const ids = new Set(
+    configured.flatMap((view) => view.remembered.slice(-sizeOf(view)).map(({ memberId }) => memberId)),
+  );
+  const sizes = new Set(configured.map(sizeOf));
+  return sizes.size === 1 && ids.size <= Math.max(...sizes);
 }
 
 function walEndOf({ wait: { evidence = {} } }: MemberFinding): RaftPosition {
