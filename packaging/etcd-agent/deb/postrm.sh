@@ -3,7 +3,7 @@ set -e
 # Deletes the agent's own files by name, because others may keep files in the same directory.
 remove_state() (
     cd "$1"
-    for name in backup-owner data-dir dependent-units dispute healing identity 'identity.previous-*' independence \
+    for name in backup-owner data-dir dependent-units disk-rollback dispute healing identity 'identity.previous-*' independence \
         lost-writes member-spec new-coordinator package-install pending-enrolment positions process repair \
         replaced-backups retirement scrub snapshot-directories snapshot-history snapshot-mount trial \
         undecided-snapshots uploads webhook written-files zeroed-values; do

@@ -21,7 +21,7 @@ function report(leader: string, cluster: 'known' | 'unknown', linearizableRead: 
     served,
     spec: async () => node.spec,
     lastAssessment: () => ({ observed: { cluster: { kind: cluster } } }),
-    observationHistory: { positions: () => [] },
+    knownPositions: () => [],
   };
   return diskReport('etcd0', host as never, healer as never);
 }

@@ -46,10 +46,10 @@ import { busyEtcdText } from './local/busy-etcd-detector.js';
 import { addressFacts, storageFacts } from './local/host-facts.js';
 import { certificateFacts, dataDirFacts } from './local/local-facts.js';
 import { ServiceHistory } from './local/service-history.js';
-import { memoryFacts, readStoredState, type StoredState } from './local/stored-state.js';
 import { UnresponsiveCause } from './local/unresponsive-cause.js';
 import { MaintenanceState } from './maintenance-state.js';
 import { RepairProgress } from './repair-progress.js';
+import { memoryFacts, readStoredState, type StoredState } from './stored-state.js';
 import { TransferHistory } from './transfer-history.js';
 
 export interface ObservationMode {

@@ -1,14 +1,14 @@
 /** The local state that an observation reads before it queries the cluster. */
 import type { ServiceState } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
-import { awaitsCoordinatorTakeover } from '../../../certificates/replaced-coordinator.js';
-import type { AgentHost } from '../../../host/agent-host.js';
-import { pendingReplaceRequest, type StoredHealState } from '../../../host/state/heal-store.js';
-import type { RepairJournal } from '../../../host/state/repair-journal.js';
-import type { DataDirRecord, StoredIdentity } from '../../../host/state/store.js';
-import type { ObservedState } from '../../plan/observed-state.js';
-import type { NodeFilesReader } from '../checks/node-files.js';
-import type { Credentials } from '../cluster/etcd-clients.js';
+import { awaitsCoordinatorTakeover } from '../../certificates/replaced-coordinator.js';
+import type { AgentHost } from '../../host/agent-host.js';
+import { pendingReplaceRequest, type StoredHealState } from '../../host/state/heal-store.js';
+import type { RepairJournal } from '../../host/state/repair-journal.js';
+import type { DataDirRecord, StoredIdentity } from '../../host/state/store.js';
+import type { ObservedState } from '../plan/observed-state.js';
+import type { NodeFilesReader } from './checks/node-files.js';
+import type { Credentials } from './cluster/etcd-clients.js';
 
 export interface StoredState {
   readonly memory: StoredHealState;

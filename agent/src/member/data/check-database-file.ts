@@ -1,7 +1,7 @@
 /** Runs `checkDatabase` on a member's database. A large file is read by a worker, which the systemd unit also runs. */
 
 import { stat } from 'node:fs/promises';
-import { type DatabaseVerdict } from '@etcd-agent/etcd';
+import type { DatabaseVerdict } from '@etcd-agent/etcd';
 import { databaseCheckKillSeconds, describeProgramResult, readChunks } from '@etcd-agent/platform';
 import { zeroedRecordSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';

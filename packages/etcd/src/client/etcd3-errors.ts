@@ -39,7 +39,7 @@ export function isConnectFailure(reason: string): boolean {
 
 /** Whether the `reason` of an EtcdError says that the host responded, but nothing listens on the port. */
 export function isConnectionRefused(reason: string): boolean {
-  return reason.startsWith('connect ECONNREFUSED');
+  return /^connect ECONNREFUSED\b/.test(reason);
 }
 
 /** etcd reads its certificate for each connection, and sends this TLS alert if that fails. */

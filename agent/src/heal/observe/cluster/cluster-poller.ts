@@ -4,7 +4,7 @@ import { withoutPeerPins } from '../../../certificates/current-certificate.js';
 import type { AgentHost } from '../../../host/agent-host.js';
 import type { StoredIdentity } from '../../../host/state/store.js';
 import { localEndpoint } from '../../../member/local-endpoint.js';
-import type { StoredState } from '../local/stored-state.js';
+import type { StoredState } from '../stored-state.js';
 import { BackgroundProbe } from './background-probe.js';
 import { EtcdClients } from './etcd-clients.js';
 import { FutileQueries } from './futile-queries.js';
