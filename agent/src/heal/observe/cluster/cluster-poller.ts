@@ -39,6 +39,10 @@ export class ClusterPoller {
     const at = clock.now();
     const fromMs = clock.monotonicMs();
     const isStarting = state.kind !== 'active' && journal === undefined;
+    const ownRuns = state.kind === 'active' || state.kind === 'activating';
+    const others = spec.agents
+      .map(({ name }) => name)
+      .filter((name) => name !== spec.node && !spec.unwanted.includes(name));
     const observation = await observeCluster(this.host, {
       spec: isReenrolled ? withoutPeerPins(spec) : spec,
       identity,
@@ -47,9 +51,9 @@ export class ClusterPoller {
       question: this.backgroundProbe,
       locally: journal?.newId !== undefined,
       ownEndpoint: await localEndpoint(watched, spec),
-      ownRuns: state.kind === 'active' || state.kind === 'activating',
+      ownRuns,
       light,
-      ...(isStarting && { futile: new FutileQueries(clock, this.respondedMs) }),
+      ...(isStarting && { futile: new FutileQueries(clock, this.respondedMs, ownRuns ? [] : others) }),
     });
     const untilMs = clock.monotonicMs();
     this.history.add(observation, untilMs, fromMs);

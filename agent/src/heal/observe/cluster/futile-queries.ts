@@ -1,8 +1,8 @@
 /**
- * Ends an observation's wait for the queries that are known to time out, so that they do not delay a start. Each node is
- * judged separately: counting the nodes that are down would miss a cluster that an operator has forced to be smaller.
+ * Ends an observation's wait for the queries that are known to time out, so that they do not delay a start. Members that are
+ * merely stopped prove nothing about the others, because an operator may have forced the cluster to be smaller.
  */
-import type { MemberStatus } from '@etcd-agent/etcd';
+import { type MemberStatus, quorum } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
 import type { PeerView } from '@etcd-agent/protocol';
 
@@ -22,6 +22,8 @@ export class FutileQueries {
   constructor(
     private readonly clock: Clock,
     private readonly respondedMs: Map<string, number>,
+    /** The other nodes, if the local etcd is stopped. */
+    private readonly others: readonly string[] = [],
   ) {}
 
   noteView(node: string, view: PeerView): void {
@@ -66,8 +68,17 @@ export class FutileQueries {
     const view = this.views.get(node);
     if (status === undefined && view === undefined) return this.absence(node);
     if (target === 'agent') return undefined;
-    if (status !== undefined) return status.leader === 'none' ? 'no leader' : undefined;
+    if (status !== undefined) return status.leader === 'none' ? 'no leader' : this.lostQuorum();
     return view?.etcd === 'starting' ? 'etcd does not respond to its own agent either' : undefined;
+  }
+
+  /** A leader needs up to two election timeouts to notice this. */
+  private lostQuorum(): string | undefined {
+    const { others } = this;
+    const present = others.filter((node) => this.absence(node) === undefined).length;
+    return present < others.length && present < quorum(others.length + 1)
+      ? 'too few members are running'
+      : undefined;
   }
 
   private absence(node: string): string | undefined {

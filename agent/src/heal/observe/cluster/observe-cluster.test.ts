@@ -87,6 +87,17 @@ test('a host whose response came too late is awaited in the next observation', a
   }
 });
 
+test.each([
+  ['bc', 'abandoned'],
+  ['bcde', 'awaited'],
+  ['b', 'awaited'],
+])("with the other nodes %s and without host c, a leader's read is %s", async (others, expected) => {
+  const futile = new FutileQueries({ ...systemClock, sleep: async () => {} }, new Map(), [...others]);
+  futile.noteView('b', { sights: [sight] } as PeerView);
+  futile.noteStatus('b', new FakeCluster().observation().endpoints[0]!.status!);
+  expect(await futile.race('etcd', 'b', setImmediate('awaited'), () => 'abandoned')).toBe(expected);
+});
+
 test('one failing member does not hide an alarm', async () => {
   const etcd = new FakeCluster();
   etcd.alarms = [{ type: 'CORRUPT', memberId: etcd.leader }];
