@@ -37,11 +37,6 @@ export function isConnectFailure(reason: string): boolean {
   return reason === connectTimeout || /^(connect|getaddrinfo) E/.test(reason);
 }
 
-/** Whether the `reason` of an EtcdError says that the host responded, but nothing listens on the port. */
-export function isConnectionRefused(reason: string): boolean {
-  return /^connect ECONNREFUSED\b/.test(reason);
-}
-
 /** etcd reads its certificate for each connection, and sends this TLS alert if that fails. */
 export function isCertificateReadFailure(tlsError: string): boolean {
   return tlsError.includes('alert internal error');

@@ -1,6 +1,6 @@
 /** Decides what the failed members mean for clients, and whether only a recovery can restore the quorum. */
 
-import { isConnectionRefused, quorum } from '@etcd-agent/etcd';
+import { quorum } from '@etcd-agent/etcd';
 import { type Action, conditional, type MemberFinding, type Severity } from '@etcd-agent/protocol';
 import { type ClusterSummary, namesOf } from '../cluster-summary.js';
 import type { NodeState } from '../node-states.js';
@@ -104,7 +104,7 @@ export function isHostDown({ failure, endpoint }: NodeState): boolean {
 
 /** Only a running host refuses a connection. If its agent were merely stopped, it would refuse that one too. */
 export function isAgentPortBlocked({ failure, endpoint }: Pick<NodeState, 'failure' | 'endpoint'>): boolean {
-  const isRefused = endpoint?.health.kind === 'unhealthy' && isConnectionRefused(endpoint.health.why);
+  const isRefused = endpoint?.health.kind === 'unhealthy' && endpoint.health.why.includes('ECONNREFUSED');
   return isRefused && (failure?.kind === 'timeout' || failure?.kind === 'noRoute');
 }
 
