@@ -30,7 +30,9 @@ await hostSuite(() => {}, reissueAndAdopt, {
 
 function reissueAndAdopt(lab: Lab): void {
   const [first, second] = lab.hosts as [LabHost, LabHost, LabHost];
-  const adoption = commandsIn('Without an export').map((line) => line.replaceAll('HOST', second.address));
+  const adoption = commandsIn('Without an export').map((line) =>
+    line.replaceAll('HOST', second.address).replace('CLUSTER', 'production'),
+  );
   const afterInspect = adoption.findIndex((line) => line.includes('adopt inspect')) + 1;
   const [reissue, apply, issueClient] = commandsIn('Expired certificates') as [string, string, string];
   const reissueAll = reissue.replace(/HOST(\d)/g, (_, number) => lab.hosts[number - 1]!.address);
@@ -106,6 +108,7 @@ function reissueAndAdopt(lab: Lab): void {
       '--replace-coordinator',
     );
     await typed(install);
+    expect(await typed('cat cluster.yaml')).toContain('name: production');
     expect(await pids()).toEqual(running);
   });
 

@@ -192,6 +192,17 @@ test("an earlier release's files are taken over if they are this cluster's, and 
   ]);
 });
 
+test("a renamed cluster keeps an earlier release's snapshot and its log", async () => {
+  const { sha256, name } = await addWithLog(new SnapshotStore(linuxFiles, dir), 1);
+  restoreCluster();
+  node.changeSpec({ cluster: { ...node.spec.cluster, name: 'renamed' } });
+  const store = await storeOf(node);
+  await store.prepare();
+  await pruneBaseSnapshots(store, historyIdOf(node.spec.cluster));
+  expect(await listBaseSnapshots(store)).toMatchObject([{ sha256, history }]);
+  expect(await store.listUncertain()).toEqual([join(dir, name)]);
+});
+
 test('a snapshot with a damaged owner file is kept, and a copy under another name is ignored', async () => {
   const store = await storeOf(node);
   const path = store.pathOf(await addWithLog(store, 1));

@@ -81,8 +81,10 @@ export class SharedLayout implements DirectoryLayout {
       const author = await file.read();
       if (author !== undefined) return ownershipOf(author, this.owner);
       const snapshot = await readMetadata();
-      if (snapshot === undefined || namesOtherCluster(name, this.spec.cluster.name))
-        return { kind: 'foreign' };
+      if (snapshot === undefined) return { kind: 'foreign' };
+      // An adoption can rename the cluster. A foreign snapshot would lose its archived log.
+      if (namesOtherCluster(name, this.spec.cluster.name))
+        return { kind: (await this.isOfCluster(snapshot)) ? 'uncertain' : 'foreign' };
       const isAuthorDamaged = await this.files.exists(file.path);
       return { kind: !isAuthorDamaged && (await this.isOfCluster(snapshot)) ? 'own' : 'uncertain' };
     } catch (error) {
