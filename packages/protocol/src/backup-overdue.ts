@@ -13,10 +13,13 @@ export interface BackupHistory {
   readonly unchangedMs: number;
   /** How long an agent has been trying without success, or 0. */
   readonly failingMs: number;
+  /** Without any verified backup, one failed attempt is enough. */
+  readonly hasFailedAttempt?: boolean;
 }
 
 /** Backups are overdue if the whole grace period is known to have passed with failures or without a backup. */
 export function isBackupOverdue(history: BackupHistory): boolean {
   const { graceMs, newestMs, isComplete, unchangedMs, failingMs } = history;
+  if (history.hasFailedAttempt && isComplete && newestMs === Number.POSITIVE_INFINITY) return true;
   return failingMs > graceMs || (isComplete && Math.min(newestMs, unchangedMs) > graceMs);
 }

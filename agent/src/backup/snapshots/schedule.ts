@@ -405,6 +405,7 @@ export class SnapshotSchedule {
     return this.history.sync(spec, async () => {
       // A restore stops etcd, which makes a running snapshot fail. That failure must not delay the next one.
       this.failures = 0;
+      if (this.last?.ok === false) this.last = null;
       // The new history has no snapshot from which to test a replay.
       this.isArchiveDue = false;
       const [stored, { latest, newest }] = await Promise.all([this.ownSnapshots(), this.uploader.progress()]);

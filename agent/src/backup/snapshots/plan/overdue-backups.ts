@@ -27,6 +27,7 @@ export function assessSnapshots(
     unchangedMs,
     isComplete: !ages.includes(undefined),
     failingMs: isFailing ? Math.min(newestMs, unchangedMs) : 0,
+    hasFailedAttempt: isFailing,
   });
   return { newestMs, isRecent: newestMs <= graceMs, isOverdue };
 }

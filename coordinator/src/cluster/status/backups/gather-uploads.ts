@@ -92,11 +92,12 @@ export async function gatherSnapshotScheduleHistory(
   const newest = newestSnapshot(views.filter((view) => !agentMissedRestore(view, record)));
   const withoutSnapshotMs = Math.min(clusterAgeMs, newest?.ageMs ?? clusterAgeMs);
   const { snapshots: settings } = cluster.topology;
-  const isAwaited = settings !== undefined && newest === null && wasClusterRestored(record);
-  if (!isAwaited && withoutSnapshotMs <= snapshotGraceMs(settings)) return undefined;
-
   const desired = desiredNodes(cluster.nodeAddresses, record);
   const responding = desired.filter(({ name }) => views.some(({ node }) => node === name));
+  const isComplete = responding.length === desired.length;
+  const isAwaited = settings !== undefined && newest === null && (isComplete || wasClusterRestored(record));
+  if (!isAwaited && withoutSnapshotMs <= snapshotGraceMs(settings)) return undefined;
+
   const { responded } = await withAgents(
     cluster,
     responding,
@@ -106,7 +107,7 @@ export async function gatherSnapshotScheduleHistory(
   return {
     unchangedMs: await unchangedMs(cluster),
     isRestored: wasClusterRestored(record),
-    isComplete: responding.length === desired.length,
+    isComplete,
     agents: responded.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, events: value })),
   };
 }

@@ -30,6 +30,7 @@ test.each<[string, Situation]>([
   ['the newest is more than two intervals old', { newest: 2.1, unchanged: 9 }],
   ['the topology changed while attempts were failing', { unchanged: 0, events: [['failed', 2.1]] }],
   ['the topology changed while the disk was full', { newest: 4, unchanged: 0, events: [['waiting', 3]] }],
+  ['the first attempt has failed', { unchanged: 0.1, events: [['failed', 0.01]] }],
   ['an attempt never finished', { unchanged: 0, events: [['decided', 3]] }],
   ['one agent is down and another fails', { unchanged: 9, isComplete: false, events: [['failed', 3]] }],
 ])('scheduled snapshots are reported as overdue if %s', (_, situation) => {
@@ -37,7 +38,11 @@ test.each<[string, Situation]>([
 });
 
 test.each<[string, Situation]>([
-  ['the schedule was enabled recently', { unchanged: 1.9, events: [['failed', 1.8]] }],
+  ['the first snapshot is in progress', { unchanged: 1.9, events: [['decided', 0.1]] }],
+  [
+    'the first attempt failed, but an unreachable agent may have one',
+    { unchanged: 1, isComplete: false, events: [['failed', 0.1]] },
+  ],
   ['the interval was shortened recently', { newest: 5, unchanged: 0.1 }],
   ['one agent fails and another succeeds', { newest: 1.9, unchanged: 9, events: [['failed', 5]] }],
   ['the failures precede the newest snapshot', { newest: 3, unchanged: 0, events: [['failed', 5]] }],

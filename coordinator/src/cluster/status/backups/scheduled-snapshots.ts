@@ -100,9 +100,10 @@ export function scheduledSnapshots(
   const hasFailed = attempts.some(({ events }) =>
     events.some((event) => isSetback(event) && event.ageMs < history.unchangedMs),
   );
+  const hasFailedAttempt = attempts.some(({ events }) => events.some(({ kind }) => kind === 'failed'));
   const overdue = noneSinceRestore
     ? isFirstBackupOverdue(settings, history.unchangedMs, hasFailed)
-    : isBackupOverdue({ ...history, graceMs, newestMs, failingMs });
+    : isBackupOverdue({ ...history, graceMs, newestMs, failingMs, hasFailedAttempt });
   const status = { ...onTime, overdue, ...(noneSinceRestore ? { noneSinceRestore } : {}) };
   if (!overdue) return status;
   const failures = attempts.flatMap(({ node, events }) => {

@@ -39,7 +39,7 @@ export function findBackupProblems(summary: ClusterSummary): ClusterProblem[] {
 const backupBlockers = ['snapshotDirUnavailable', 'diskStalled', 'rejoinDataGone', 'resumeRepair'];
 
 function findOverdueSnapshots({
-  snapshots: { overdue, noneSinceRestore, failures },
+  snapshots: { overdue, newest, noneSinceRestore, failures },
 }: ClusterSummary): ClusterProblem[] {
   const wait = waitAction('the agents take one as soon as they can');
   if (!overdue) {
@@ -56,11 +56,12 @@ function findOverdueSnapshots({
       : [];
   }
   const nodes = failures.map(({ node }) => node);
+  const period = newest === null && failures.length > 0 ? 'yet' : `for ${snapshotGracePeriods} intervals`;
   return [
     problemOf('snapshotsOverdue', {
       nodes,
       severity: 'warning',
-      cause: `scheduled snapshots are overdue: ${noneSinceRestore ? noSnapshotSinceRestoreText : `no snapshot has succeeded for ${snapshotGracePeriods} intervals`}`,
+      cause: `scheduled snapshots are overdue: ${noneSinceRestore ? noSnapshotSinceRestoreText : `no snapshot has succeeded ${period}`}`,
       detail: failures.map(({ node, message }) => `${node}: ${message}`).join('\n'),
       consequence: losesMore,
       actions: [
