@@ -6,6 +6,7 @@ export { chownAndSyncTree, syncDirectory } from './files/fsync.js';
 export {
   DirectoryUnavailableError,
   type FileGate,
+  gatedCall,
   gatedFiles as linuxFiles,
   gatedWork,
   setFileGate,
@@ -18,6 +19,7 @@ export {
   syncFile,
   withFileReader,
 } from './files/large-file.js';
+export { isOnLocalDisk } from './files/local-disk.js';
 export {
   type FileSystemInfo,
   fileSystemOf,
@@ -30,7 +32,7 @@ export {
 } from './files/mounts.js';
 export { isOwnPath } from './files/ownership/own-paths.js';
 export { PartialFile } from './files/partial-file.js';
-export { modifiedAt } from './files/path-status.js';
+export { modifiedAt, nearestExistingPath } from './files/path-status.js';
 export {
   isSafeLinkTarget,
   setSymlinkGuard,
@@ -101,6 +103,7 @@ export {
 } from './process/processes.js';
 export {
   describeProgramResult,
+  lastOutputLines,
   minimalEnvironment,
   type ProgramResult,
   runProgram,

@@ -20,6 +20,7 @@ import {
   type Files,
   freeLoopbackPorts,
   type LauncherConfig,
+  lastOutputLines,
   linuxFiles,
   type ProgramResult,
   runTemporaryProgram,
@@ -109,8 +110,6 @@ export interface TemporaryEtcd {
 
 /** A last resort: every caller has shorter deadlines of its own. */
 const lifetimeMsMax = 24 * 60 * 60_000;
-/** Maximum number of characters to report from the end of etcd's output. */
-const outputCharsMax = 4_000;
 
 export function temporaryDataDir(directory: string): string {
   return join(directory, 'data');
@@ -164,8 +163,9 @@ export async function startTemporaryEtcd(options: TemporaryEtcdOptions): Promise
 
 function describeExit(result: ProgramResult): string {
   if (result.kind !== 'exited') return describeProgramResult('etcd', { ...result, stdout: '', stderr: '' });
-  const lines = (result.stderr || result.stdout).slice(-outputCharsMax).trim().split('\n');
-  return `exit ${result.code}: ${lines.slice(-2).join(' / ')}`;
+  // A Go stack trace would displace the error.
+  const stderr = result.stderr.replace(/,"stacktrace":".*"/g, '');
+  return `exit ${result.code}: ${lastOutputLines({ ...result, stderr }, 2)}`;
 }
 
 /** Builds the etcd command line, using only flags that all versions since 3.3 support. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { runProgram } from './run-program.js';
+import { describeProgramResult, runProgram } from './run-program.js';
 
 test('a program can share the process group of its caller, and is still killed at its timeout', async () => {
   const leadsGroup = (sharesGroup: boolean) =>
@@ -10,3 +10,10 @@ test('a program can share the process group of its caller, and is still killed a
     kind: 'timedOut',
   });
 }, 120_000);
+
+test('a long error message keeps its cause', () => {
+  const stderr = `Error: write ${'/directory'.repeat(100)}: disk quota exceeded`;
+  expect(describeProgramResult('etcdutl', { kind: 'exited', code: 1, stdout: '', stderr })).toMatch(
+    /^etcdutl exited with 1: Error: write .{1,500}: disk quota exceeded$/,
+  );
+});

@@ -45,6 +45,8 @@ export type ProgramResult = Output &
     | { readonly kind: 'notStarted'; readonly code: string; readonly message: string }
   );
 
+const summaryCharsMax = 500;
+
 /** The default environment for child processes. */
 export const minimalEnvironment: Readonly<Record<string, string>> = {
   PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
@@ -119,7 +121,7 @@ export function runProgram(
 
 /** Summarizes a program's result in one line for error messages. */
 export function describeProgramResult(program: string, result: ProgramResult): string {
-  const output = (result.stderr || result.stdout).trim().split('\n').slice(-3).join(' / ').slice(0, 500);
+  const output = lastOutputLines(result, 3);
   const suffix = output === '' ? '' : `: ${output}`;
   switch (result.kind) {
     case 'exited':
@@ -134,6 +136,13 @@ export function describeProgramResult(program: string, result: ProgramResult): s
     case 'notStarted':
       return `${program} could not be started: ${result.message}`;
   }
+}
+
+/** Joins the last lines. A long text loses its middle, because Go programs end an error with its cause. */
+export function lastOutputLines({ stdout, stderr }: Output, count: number): string {
+  const text = (stderr || stdout).trim().split('\n').slice(-count).join(' / ');
+  if (text.length <= summaryCharsMax) return text;
+  return `${text.slice(0, summaryCharsMax / 2)} ... ${text.slice(-summaryCharsMax / 2)}`;
 }
 
 export function killProcessGroup(pid: number | undefined): void {

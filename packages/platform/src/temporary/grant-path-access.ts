@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { errnoOf } from '../files/file-error.js';
 import type { FileOwner } from '../files/files.js';
 import { isWithinDirectory } from '../files/mounts.js';
-import { withSymlinkSafeEntry } from '../files/symlink-guard.js';
+import { withSymlinkSafeEntry, withSymlinkSafeTarget } from '../files/symlink-guard.js';
 import type { ProgramUser, SharedPaths } from './temporary-program.js';
 
 export interface PathAccessGrant {
@@ -33,8 +33,11 @@ export async function grantPathAccess(
   const user = squashed ?? preferred;
   let inputCopy: string | undefined;
   if (input !== undefined && (await isInputCopied(input, user, lendsOnlyFrom))) {
-    inputCopy = join(directory, 'input');
-    await copyFile(input, inputCopy, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE);
+    const copy = join(directory, 'input');
+    await withSymlinkSafeTarget(input, (source) =>
+      copyFile(source, copy, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE),
+    );
+    inputCopy = copy;
   }
   await withSymlinkSafeEntry(directory, (entry) => transferTree(entry, user.owner, directory));
   const lentInput = squashed === undefined ? ownInput : undefined;
@@ -81,8 +84,10 @@ async function squashedUser(path: string, preferred: ProgramUser): Promise<Progr
 }
 
 async function grantInputAccess(path: string, { gid }: FileOwner): Promise<void> {
-  await chown(path, -1, gid);
-  await chmod(path, 0o640);
+  await withSymlinkSafeTarget(path, async (file) => {
+    await chown(file, -1, gid);
+    await chmod(file, 0o640);
+  });
   readers.set(path, (readers.get(path) ?? 0) + 1);
 }
 
@@ -91,8 +96,10 @@ async function revokeInputAccess(path: string): Promise<void> {
   readers.set(path, remaining);
   if (remaining > 0) return;
   readers.delete(path);
-  await chmod(path, 0o600);
-  await chown(path, -1, process.getgid!());
+  await withSymlinkSafeTarget(path, async (file) => {
+    await chmod(file, 0o600);
+    await chown(file, -1, process.getgid!());
+  });
 }
 
 /** Makes a tree private to `owner`. It works through descriptors, because the other user could swap in a symlink. */
