@@ -3,7 +3,7 @@
  * coordinators and other agents.
  */
 
-import { gatedWork, setFileGate } from '@etcd-agent/platform';
+import { setFileGate } from '@etcd-agent/platform';
 import { agentMethods, type MemberSpec, serveRpc } from '@etcd-agent/protocol';
 import { Adoption } from './adopt/adoption.js';
 import { DamagedBackups } from './backup/damage/damaged-backups.js';
@@ -113,8 +113,6 @@ export async function startAgent(
   const installer = new Installer(host, reconciler.mutex);
   void installer.finishInterrupted();
   const snapshots = new Snapshots(host);
-  // A snapshot that waits for a hung mount would keep the cluster's lock, and postpone defragmentation.
-  snapshots.task.supervise = (task) => gatedWork(snapshotDirectory.path, () => task);
   void snapshots.removeInterrupted();
   const history = new SnapshotHistory(host);
   const uploader = new Uploader(host, {

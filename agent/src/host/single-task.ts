@@ -5,8 +5,6 @@
 import { Fault } from '@etcd-agent/protocol';
 
 export class SingleTask {
-  /** May reject before the task has finished. The next task is then still refused, because it could use the same files. */
-  supervise: <T>(task: Promise<T>) => Promise<T> = (task) => task;
   private busyWith: string | undefined;
 
   /** Describes the running task, such as `receiving a file`. */
@@ -17,12 +15,6 @@ export class SingleTask {
   /** Runs `act` as the current task. Throws a `busy` Fault if another task is already running. */
   async run<T>(what: string, act: () => Promise<T>): Promise<T> {
     if (this.busyWith !== undefined) throw new Fault('busy', `this agent is ${this.busyWith}`);
-    const task = this.occupy(what, act);
-    task.catch(() => {});
-    return this.supervise(task);
-  }
-
-  private async occupy<T>(what: string, act: () => Promise<T>): Promise<T> {
     this.busyWith = what;
     try {
       return await act();

@@ -44,6 +44,8 @@ describe("the agent's RPC methods", () => {
       'snapshot.defects': 'coordinator',
       'snapshot.check': 'coordinator',
       'snapshot.zeroed': 'coordinator',
+      'snapshot.available': 'coordinator',
+      'snapshot.testDirectory': 'coordinator',
       'snapshot.begin': 'coordinator',
       'snapshot.piece': 'coordinator',
       'snapshot.beginBinary': 'coordinator',

@@ -13,6 +13,7 @@ remove_state() (
         events.jsonl events.jsonl.1 join-token package-manager.log reserve served-version unchecked-alarm
     rm -rf --one-file-system -- adoption adoption-2*Z certificates etcd-rehearsal-* keys rewritten timeline
     # Snapshots may be the only remaining copy of the cluster's data.
+    find .etcd-agent-work/ -name '*.snapshot.db' 2>/dev/null | grep -q . || rm -rf --one-file-system -- .etcd-agent-work
     if ! find snapshots/ -name '*.snapshot.db' 2>/dev/null | grep -q .; then
         rm -rf --one-file-system -- snapshots/.etcd-agent-* snapshots/tested.json
         rmdir snapshots/log snapshots/incoming snapshots 2>/dev/null || :

@@ -68,6 +68,7 @@ const snapshotMethods: Models = {
     host.snapshots.add(sha256);
     return { kind: 'stored' };
   },
+  'snapshot.available': unsupported,
   'snapshot.forget': async ({ sha256 }, host) => ({ removed: host.snapshots.delete(sha256) }),
   'snapshot.list': async (_, host) => ({
     directory: '/snapshots',

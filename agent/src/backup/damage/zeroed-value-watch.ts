@@ -29,7 +29,7 @@ export class ZeroedValueWatch {
       Healer,
       'zeroed' | 'lastAssessment' | 'conditions' | 'events' | 'compareKeys'
     >,
-    private readonly snapshots: Pick<Snapshots, 'store' | 'marks'>,
+    private readonly snapshots: Pick<Snapshots, 'store' | 'marks' | 'finder'>,
     private readonly history: Pick<SnapshotHistory, 'isDiscarded'>,
     private readonly worker: Pick<KeyHistory, 'run'>,
   ) {
@@ -66,8 +66,8 @@ export class ZeroedValueWatch {
 
   /** Describes the unconfirmed values in a stored snapshot that has been checked. */
   async warningsOf(sha256: string): Promise<string[]> {
-    const store = await this.snapshots.store();
-    const path = store.pathOf(await store.require(sha256));
+    const { store, snapshot } = await this.snapshots.finder.require(sha256);
+    const path = store.pathOf(snapshot);
     const values = await this.healer.zeroed.list();
     const known = new Set(values.map(zeroedRecordId));
     const unconfirmed = values.filter(({ state }) => state !== 'confirmed').sort(damagedFirst);

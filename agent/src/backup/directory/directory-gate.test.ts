@@ -1,7 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { systemClock } from '@etcd-agent/platform';
 import { expect, test, vi } from 'vitest';
-import { SingleTask } from '../../host/single-task.js';
 import { DirectoryGate } from './directory-gate.js';
 
 const file = '/mnt/etcd/a';
@@ -97,18 +96,6 @@ test('calls to a frozen file system time out, although it answers probes', async
   await expect(gate.refresh(file)).rejects.toThrow('have not returned');
   await resume();
   await gate.refresh(file);
-});
-
-test('a blocked task releases its caller, but no other task starts until it has finished', async () => {
-  const { gate, block, hang, resume } = setUp();
-  const task = new SingleTask();
-  task.supervise = (running) => gate.supervise(file, () => running);
-  const result = messageOf(task.run('taking a snapshot', block));
-  await hang();
-  expect(await result).toBe(hung);
-  expect(task.current).toBe('taking a snapshot');
-  await resume();
-  expect(task.current).toBeUndefined();
 });
 
 test('an open file is closed once the mount has returned', async () => {

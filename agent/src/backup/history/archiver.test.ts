@@ -63,6 +63,6 @@ test("the archive leaves etcd's disk reserve free, except while a snapshot task 
   node.changeSpec({ snapshots: { continuous: true, minFreeBytes: 500 } });
   await archiver.flush();
   expect(worker.floorBytes).toBe(archiveMinFreeBytes(1e9, 500, false));
-  await snapshots.withTestDirectory('replaying', () => archiver.flush());
+  await snapshots.withWorkDirectory('replaying', { bytes: 0 }, () => archiver.flush());
   expect(worker.floorBytes).toBe(archiveMinFreeBytes(1e9, 500, true));
 });

@@ -7,7 +7,7 @@ import {
   type salvage,
   zeroedRecordId,
 } from '@etcd-agent/etcd';
-import { FileError } from '@etcd-agent/platform';
+import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import {
   type AgentMethods,
   describeDefect,
@@ -22,8 +22,8 @@ import type { AgentHost } from '../../host/agent-host.js';
 import { databasePath } from '../../member/data/read-database.js';
 import { walPathOf } from '../../member/data/wal-links.js';
 import type { SnapshotHistory } from '../snapshots/snapshot-history.js';
-import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
+import type { FoundSnapshot } from '../snapshots/work/snapshot-finder.js';
 import { findDataDirectories, surveySnapshots, withZeroWarnings } from './host-sources.js';
 import { replayName } from './kept-replays.js';
 import type { KeyHistory } from './key-history.js';
@@ -49,6 +49,8 @@ export class HostSalvage {
       ({ list, status }) => list !== undefined && status?.clusterId === clusterIdOfHistory(request.history),
     );
     const own = serving.find(({ node }) => node === spec.node)?.status;
+    // `surveySnapshots` reports the reason.
+    const isReadable = (await store.list().catch(ignoreErrors(FileError))) !== undefined;
     const job = {
       ...request,
       ...(await findDataDirectories(host, spec, request.history)),
@@ -56,14 +58,19 @@ export class HostSalvage {
         .filter(({ state }) => state === 'confirmed')
         .map(zeroedRecordId),
       owner: spec.node,
-      logDir: store.logDir,
+      logDir: isReadable ? store.logDir : null,
       applied: own && { index: Number(own.raftAppliedIndex), term: Number(own.raftTerm) },
     };
     const remembered = healer
       .knownPositions()
       .filter(({ memberId }) => job.memberIds.includes(memberId))
       .map(({ index }) => Number(index));
-    const { current, quarantined, problems } = await keyHistory.run('surveyHost', job, signal);
+    const { current, quarantined, problems } = await keyHistory.run(
+      'surveyHost',
+      job,
+      signal,
+      job.logDir === null ? [] : [job.logDir],
+    );
     const isDiscarded = (at: string) =>
       request.history !== historyIdOf(spec.cluster) || this.snapshotHistory.isDiscarded(at);
     const stored = await surveySnapshots(host, store, job, isDiscarded).catch((error: unknown) => {
@@ -90,9 +97,10 @@ export class HostSalvage {
   ): Result<'salvage.exportLog'> {
     return this.keyHistory.withScratch('exporting the log', 'normal', async (options, store) => {
       if (piece.kind === 'wal') await this.requireMemberPath(history, piece.name, walPathOf);
-      await store.prepare();
-      const job = { options, logDir: store.logDir, history, piece };
-      const { path, digest } = await this.keyHistory.run('exportLog', job, signal);
+      const { logDir } = await this.snapshots.store();
+      const paths = [options.directory, piece.kind === 'wal' ? piece.name : logDir];
+      const job = { options, logDir, history, piece };
+      const { path, digest } = await this.keyHistory.run('exportLog', job, signal, paths);
       if (await store.hasIntact(digest.sha256)) return store.require(digest.sha256);
       return store.add(
         path,
@@ -112,45 +120,46 @@ export class HostSalvage {
   private salvage(request: Params<'salvage.run'>, id: string, signal: AbortSignal): Result<'salvage.run'> {
     const { history, plan, target, keys } = request;
     return this.keyHistory.withScratch('replaying the log', 'normal', async (options, store) => {
-      await store.prepare();
-      const exports: (StoredSnapshot | null)[] = [];
+      const { logDir } = await this.snapshots.store();
+      const paths = [options.directory];
+      const exports: (FoundSnapshot | null)[] = [];
       for (const [at, { kind, name }] of plan.pieces.entries()) {
         const sha256 = request.exports[at];
         if (!sha256 && kind === 'wal') await this.requireMemberPath(history, name, walPathOf);
-        exports.push(sha256 ? await store.require(sha256) : null);
+        if (!sha256 && kind === 'archive') paths.push(logDir);
+        exports.push(sha256 ? await this.snapshots.finder.require(sha256) : null);
       }
       const quotaBytes = effectiveQuota((await this.keyHistory.spec()).etcd);
       const job = {
         options: { ...options, ...(keys === undefined && { quotaBytes }) },
-        logDir: store.logDir,
+        logDir,
         history,
         plan,
-        baseFile: await this.baseFile(store, history, plan.base),
-        exportFiles: exports.map((each) => each && store.pathOf(each)),
+        baseFile: await this.baseFile(history, plan.base),
+        exportFiles: exports.map((each) => each?.store.pathOf(each.snapshot) ?? null),
         canReplay: replayBlocker(options.program.etcd.version) === undefined,
         target,
         keys,
       };
-      const { path, revision, digest } = await this.keyHistory.run('salvageOnHost', job, signal);
+      paths.push(job.baseFile, ...job.exportFiles.filter((each) => each !== null));
+      const { path, revision, digest } = await this.keyHistory.run('salvageOnHost', job, signal, paths);
       // The coordinator may have been interrupted by now.
-      for (const each of exports) if (each?.origin === 'received') await store.remove(each);
+      for (const each of exports)
+        if (each?.snapshot.origin === 'received') await each.store.remove(each.snapshot);
       const about = this.temporary(replayName(request, revision, id));
       return { snapshot: await store.add(path, about, digest.sha256, digest), revision };
     });
   }
 
-  private async baseFile(
-    store: SnapshotStore,
-    history: string,
-    { kind, name }: salvage.SalvageBase,
-  ): Promise<string> {
+  private async baseFile(history: string, { kind, name }: salvage.SalvageBase): Promise<string> {
     if (kind === 'empty') return '';
     if (kind !== 'snapshot') {
       await this.requireMemberPath(history, name, databasePath);
       return name;
     }
-    const stored = (await store.list()).find((each) => each.name === name);
-    if (stored === undefined) throw new Fault('failed', `${name} is no longer on this host`);
+    const found = (await this.snapshots.finder.list()).find(({ snapshot }) => snapshot.name === name);
+    if (found === undefined) throw new Fault('failed', `${name} is no longer on this host`);
+    const { store, snapshot: stored } = found;
     // The result gets a new checksum, which would hide any damage.
     await store.verifyStored(stored);
     const defect = await store.check(stored, this.host.database);

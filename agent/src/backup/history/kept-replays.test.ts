@@ -8,7 +8,6 @@ function setUp() {
   const spec: { etcd: object; hold?: object } = { etcd: {} };
   const node = { etcdVersion: '3.5.30', isIntact: true, beingRead: '' };
   const store = {
-    list: async () => [...stored],
     hasIntact: async () => node.isIntact,
     remove: async (each: StoredSnapshot) => stored.delete(each),
   };
@@ -20,7 +19,10 @@ function setUp() {
       installedEtcd: async () => node.etcdVersion,
       chance: { uuid: randomUUID },
     } as never,
-    { store: async () => store, isBeingRead: (sha256: string) => sha256 === node.beingRead } as never,
+    {
+      finder: { list: async () => [...stored].map((snapshot) => ({ store, snapshot })) },
+      isBeingRead: (sha256: string) => sha256 === node.beingRead,
+    } as never,
     async (request, id, signal) => {
       started.push(signal);
       await gate.opened;

@@ -35,7 +35,7 @@ export class KeptReplays {
 
   constructor(
     private readonly host: Pick<AgentHost, 'chance' | 'log' | 'store' | 'installedEtcd'>,
-    private readonly snapshots: Pick<Snapshots, 'store' | 'isBeingRead'>,
+    private readonly snapshots: Pick<Snapshots, 'finder' | 'isBeingRead'>,
     private readonly replay: Replay,
   ) {}
 
@@ -61,9 +61,11 @@ export class KeptReplays {
   /** See `history.replay`. */
   async untilDisconnected(request: ReplayRequest, caller: AbortSignal): Promise<Replayed> {
     const replayed = await this.replay(request, this.host.chance.uuid().slice(0, 8), caller);
-    const store = await this.snapshots.store();
+    const found = (await this.snapshots.finder.list()).find(
+      ({ snapshot }) => snapshot.name === replayed.snapshot.name,
+    );
     const remove = () =>
-      store
+      found?.store
         .remove(replayed.snapshot)
         .catch((error: unknown) => this.host.log.warn({ err: error }, 'cannot remove the replayed snapshot'));
     if (caller.aborted) await remove();
@@ -81,8 +83,7 @@ export class KeptReplays {
   }
 
   private async find(id: string): Promise<Replayed | undefined> {
-    const store = await this.snapshots.store();
-    for (const snapshot of await store.list()) {
+    for (const { store, snapshot } of await this.snapshots.finder.list()) {
       const match = namePattern.exec(snapshot.name);
       if (match?.[2] === id && (await store.hasIntact(snapshot.sha256)))
         return { snapshot, revision: Number(match[1]) };
@@ -115,8 +116,7 @@ export class KeptReplays {
   private async removeUnused(): Promise<void> {
     for (const [name, { aborted }] of this.callers) if (aborted) this.callers.delete(name);
     if ((await this.host.store.spec())?.hold !== undefined) return;
-    const store = await this.snapshots.store();
-    for (const snapshot of await store.list()) {
+    for (const { store, snapshot } of await this.snapshots.finder.list()) {
       const isUsed = this.callers.has(snapshot.name) || this.snapshots.isBeingRead(snapshot.sha256);
       if (namePattern.test(snapshot.name) && !isUsed) await store.remove(snapshot);
     }

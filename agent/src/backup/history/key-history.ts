@@ -1,16 +1,20 @@
 /** Answers requests for the key history, and connects the log archive to the snapshot schedule. */
 
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { effectiveQuota, replayBlocker } from '@etcd-agent/etcd';
 import {
   DirectoryUnavailableError,
   describeProgramResult,
+  FileError,
   gatedWork,
+  ignoreErrors,
+  isWithinDirectory,
   type ProcessPriority,
 } from '@etcd-agent/platform';
 import {
   type AgentMethods,
   describeDefect,
+  etcdReserveBytes,
   Fault,
   historyIdOf,
   historyLimits,
@@ -30,7 +34,8 @@ import { partialUploadPath } from '../../host/file-upload.js';
 import { createLauncher } from '../../host/launcher.js';
 import { ResidentWorker, runInWorker } from '../../host/worker-process.js';
 import { findRestoreTool } from '../../member/binary/restore-tool.js';
-import { deviceOf } from '../../member/data/file-systems.js';
+import { deviceOf, fileBytes } from '../../member/data/file-systems.js';
+import { databasePath } from '../../member/data/read-database.js';
 import { localEndpoint } from '../../member/local-endpoint.js';
 import { listedEntries } from '../snapshots/listed-snapshots.js';
 import type { LogArchive } from '../snapshots/schedule.js';
@@ -50,6 +55,8 @@ const testedRevisions = 10_000;
 /** Each worker takes memory and CPU from the member. */
 const workersMax = 3;
 const memberMsMax = 5_000;
+/** A replay's database, a local copy of its base, and a defragmented result. */
+const replayCopies = 3;
 
 export class KeyHistory implements LogArchive {
   readonly archiver: Archiver;
@@ -162,7 +169,7 @@ export class KeyHistory implements LogArchive {
     const { cluster } = await this.spec();
     await this.timeline.poll(true);
     const job = { timelineDir: this.timeline.directory, history: history ?? historyIdOf(cluster), revisions };
-    return this.run('countDated', job, signal);
+    return this.run('countDated', job, signal, []);
   }
 
   async changes(
@@ -212,10 +219,13 @@ export class KeyHistory implements LogArchive {
     request: RpcParams<AgentMethods, 'history.deletedObjects'>,
     signal: AbortSignal,
   ): Promise<RpcResult<AgentMethods, 'history.deletedObjects'>> {
-    const [sources, store] = await Promise.all([this.filesOf(request.history), this.snapshots.store()]);
+    const sources = await this.filesOf(request.history);
+    const store = await this.snapshots.work.choose({
+      bytes: 0,
+      extraBytes: await this.largestDatabaseBytes(),
+    });
     const name = `objects-${this.host.chance.uuid()}.snapshot.db`;
     const output = join(store.uploadDir, `${name}.part`);
-    await store.prepare();
     try {
       const { path, digest, historyAfter } = await this.search(sources, true, async (files) => {
         await this.host.files.remove(output);
@@ -269,23 +279,19 @@ export class KeyHistory implements LogArchive {
     signal: AbortSignal,
   ): Promise<RpcResult<AgentMethods, 'history.replay'>> {
     const { sha256, uploaded, target, keys } = request;
-    return this.withReplay('normal', async (options, store) => {
-      if (target === 'end') await this.archiver.flush();
-      const stored = await store.find(sha256);
-      const archived = (await listArchives(store, await store.listRestorable()))
-        .flatMap(({ logDir, bases }) => bases.map((base) => ({ ...base, logDir })))
-        .find((base) => base.sha256 === sha256);
-      const position = uploaded ?? archived;
-      if (stored === undefined || position === undefined)
+    return this.withReplay('normal', async (options, work) => {
+      if (target === 'end' && !uploaded) await this.archiver.flush();
+      const found = await this.snapshots.finder.find(sha256);
+      const source = uploaded ? await this.uploadedLog(uploaded) : await this.archivedLog(sha256);
+      if (found === undefined || source === undefined)
         throw new Fault('failed', 'the snapshot is no longer on this host', 'coordinator snapshot list');
+      const { store, snapshot: stored } = found;
+      const { position, log } = source;
       // The result is rewritten, which could hide the damage. The coordinator checks a snapshot that it uploads.
       const defect = uploaded ? undefined : await store.check(stored, this.host.database);
       if (defect !== undefined)
         throw new Fault('failed', `${stored.name} ${describeDefect(defect)}`, 'coordinator snapshot list');
       const base = { ...position, file: store.pathOf(stored) };
-      const log = uploaded
-        ? { ...uploaded, file: partialUploadPath(store.uploadDir, uploaded.sha256) }
-        : { logDir: archived?.logDir ?? store.logDir };
       const quotaBytes = effectiveQuota((await this.spec()).etcd);
       const job = {
         options: { ...options, ...(keys === undefined && { quotaBytes }) },
@@ -294,7 +300,8 @@ export class KeyHistory implements LogArchive {
         target,
         keys,
       };
-      const { path, revision, digest } = await this.run('replay', job, signal).finally(
+      const paths = [options.directory, base.file, 'file' in log ? log.file : log.logDir];
+      const { path, revision, digest } = await this.run('replay', job, signal, paths).finally(
         () => 'file' in log && this.host.files.remove(log.file),
       );
       const about = {
@@ -302,8 +309,27 @@ export class KeyHistory implements LogArchive {
         at: this.host.clock.now().toISOString(),
         origin: 'received',
       } as const;
-      return { snapshot: await store.add(path, about, digest.sha256, digest), revision };
+      return { snapshot: await work.add(path, about, digest.sha256, digest), revision };
     });
+  }
+
+  private async uploadedLog(uploaded: NonNullable<ReplayRequest['uploaded']>) {
+    const store = await this.snapshots.finder.findUpload(uploaded.sha256);
+    return (
+      store && {
+        position: uploaded,
+        log: { ...uploaded, file: partialUploadPath(store.uploadDir, uploaded.sha256) },
+      }
+    );
+  }
+
+  private async archivedLog(sha256: string) {
+    const store = await this.snapshots.store();
+    for (const { logDir, bases } of await listArchives(store, await store.listRestorable())) {
+      const position = bases.find((base) => base.sha256 === sha256);
+      if (position !== undefined) return { position, log: { logDir } };
+    }
+    return undefined;
   }
 
   /** Starts from the previous snapshot if possible, because hardly any log follows the new one. */
@@ -311,7 +337,8 @@ export class KeyHistory implements LogArchive {
     const ranges = (await this.ownRanges(signal)).filter((range) => range.history === history);
     const { name, sha256, from, until } = ranges.at(-2) ?? ranges.at(-1)!;
     const target = { revision: Math.min(until.revision, from.revision + testedRevisions), index: 0 };
-    await this.withReplay('low', async (options, store) => {
+    const store = await this.snapshots.store();
+    await this.withReplay('low', async (options) => {
       const base = (await listBaseSnapshots(store)).find((each) => each.sha256 === sha256)!;
       await this.run('replay', { options, base, log: { logDir: store.logDir }, target }, signal);
     });
@@ -330,12 +357,18 @@ export class KeyHistory implements LogArchive {
   }
 
   /** Runs a task in the scratch directory, with the settings and the disk reserve of a replay. */
-  withScratch<T>(
+  async withScratch<T>(
     task: string,
     priority: ProcessPriority,
     act: (options: ReplayOptions, store: SnapshotStore) => Promise<T>,
   ): Promise<T> {
-    return this.snapshots.withTestDirectory(task, async (store) => {
+    // The size of the result is unknown, so a replay watches the free space itself.
+    const space = {
+      bytes: 0,
+      extraBytes: etcdReserveBytes(replayCopies * (await this.largestDatabaseBytes())),
+      isRoutine: priority === 'low',
+    };
+    return this.snapshots.withWorkDirectory(task, space, async (store) => {
       const [restoreTool, { etcd, snapshots }] = await Promise.all([findRestoreTool(this.host), this.spec()]);
       const { files } = this.host;
       const reserveBytes = replayMinFreeBytes(
@@ -359,21 +392,32 @@ export class KeyHistory implements LogArchive {
     });
   }
 
+  private async largestDatabaseBytes(): Promise<number> {
+    const database = databasePath((await this.spec()).etcd.dataDir);
+    const ownBytes = await fileBytes(this.host.files, database).catch(ignoreErrors(FileError));
+    const stored = await this.snapshots.finder.list();
+    return Math.max(ownBytes ?? 0, ...stored.map(({ snapshot }) => snapshot.bytes));
+  }
+
   async spec(): Promise<MemberSpec> {
     const spec = await this.healer.spec();
     if (spec !== undefined) return spec;
     throw new Fault('refused', 'this node has not been configured yet', 'coordinator bootstrap');
   }
 
-  /** The RPC layer validates the results that leave this host. */
+  /**
+   * The RPC layer validates the results that leave this host.
+   * @param paths the paths that the job uses, if it may be independent of the snapshot directory
+   */
   async run<Kind extends keyof HistoryJobs>(
     kind: Kind,
     job: Parameters<HistoryJobs[Kind]>[0],
     signal: AbortSignal,
+    paths?: readonly string[],
   ): Promise<Awaited<ReturnType<HistoryJobs[Kind]>>> {
-    // This is the only job that reads nothing from the snapshot directory.
-    if (kind === 'countDated') return this.runWorker(kind, job, signal);
     const { directory } = await this.snapshots.store();
+    if (paths?.every((path) => !isWithinDirectory(path, resolve(directory))))
+      return this.runWorker(kind, job, signal);
     return gatedWork(directory, (failed) => this.runWorker(kind, job, AbortSignal.any([signal, failed])));
   }
 

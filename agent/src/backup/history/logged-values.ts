@@ -16,7 +16,7 @@ import { listSegments, readSegments } from './archive/layout.js';
 interface LoggedValuesJob {
   readonly records: readonly ZeroedRecord[];
   readonly walDir: string;
-  readonly logDir: string;
+  readonly logDir: string | null;
   readonly history: string;
 }
 
@@ -47,6 +47,7 @@ async function* readWal({ walDir }: LoggedValuesJob): Batches {
 }
 
 async function* readArchive({ logDir, history, records }: LoggedValuesJob): Batches {
+  if (logDir === null) return;
   const all = await listSegments(logDir, history);
   const names = new Set(records.flatMap(({ revision }) => segmentsAround(all, revision)));
   for await (const { entries } of readSegments(logDir, history, [...names])) yield entries;

@@ -5,9 +5,8 @@ import type { SnapshotDigestResult, SnapshotScan } from '@etcd-agent/etcd';
 import { BoltError, readBackend, readStoredAuth } from '@etcd-agent/etcd';
 import { withFileReader } from '@etcd-agent/platform';
 import type { AgentMethods, RpcParams, RpcResult, StoredSnapshot } from '@etcd-agent/protocol';
-import { Fault, formatBytes } from '@etcd-agent/protocol';
+import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
 import type { KeyHistory } from './key-history.js';
 
@@ -24,8 +23,7 @@ export class SnapshotContents {
   ) {}
 
   async describe(sha256: string): Promise<RpcResult<AgentMethods, 'snapshot.describe'>> {
-    const store = await this.snapshots.store();
-    const snapshot = await store.require(sha256);
+    const { store, snapshot } = await this.snapshots.finder.require(sha256);
     if (snapshot.origin === 'received' && snapshot.name.startsWith('partial-'))
       throw new Fault(
         'refused',
@@ -49,49 +47,40 @@ export class SnapshotContents {
   }
 
   async scan({ sha256, query }: Params<'snapshot.scan'>, signal: AbortSignal): Promise<SnapshotScan> {
-    const store = await this.snapshots.store();
-    return this.worker.run('scan', { file: store.pathOf(await store.require(sha256)), query }, signal);
+    const { store, snapshot } = await this.snapshots.finder.require(sha256);
+    const file = store.pathOf(snapshot);
+    return this.worker.run('scan', { file, query }, signal, [file]);
   }
 
   edit({ sha256, edits }: Params<'snapshot.edit'>, signal: AbortSignal): Promise<StoredSnapshot> {
     return this.derive(sha256, 'edited', (file, output) =>
-      this.worker.run('edit', { file, output, edits }, signal),
+      this.worker.run('edit', { file, output, edits }, signal, [file, output]),
     );
   }
 
   selectKeys({ sha256, keys }: Params<'snapshot.selectKeys'>, signal: AbortSignal): Promise<StoredSnapshot> {
     return this.derive(sha256, 'partial', (file, output) =>
-      this.worker.run('selectKeys', { file, output, keys }, signal),
+      this.worker.run('selectKeys', { file, output, keys }, signal, [file, output]),
     );
   }
 
-  private derive(
+  private async derive(
     sha256: string,
     kind: 'edited' | 'partial',
     write: (file: string, output: string) => Promise<SnapshotDigestResult>,
   ): Promise<StoredSnapshot> {
     const { files, clock } = this.host;
-    return this.snapshots.withTestDirectory('copying keys from a snapshot', async (store) => {
-      const original = await store.require(sha256);
-      await this.requireSpace(store, original);
+    const { store, snapshot: original } = await this.snapshots.finder.require(sha256);
+    const space = { bytes: original.bytes + spareBytes, extraBytes: original.bytes };
+    return this.snapshots.withWorkDirectory('copying keys from a snapshot', space, async (work) => {
       // The copy gets a new checksum, which would hide any damage.
       await store.verifyStored(original);
-      await files.makeDirectory(store.testRestoreDir, { mode: 0o700 });
-      const output = join(store.testRestoreDir, 'copy.db');
+      await files.makeDirectory(work.testRestoreDir, { mode: 0o700 });
+      const output = join(work.testRestoreDir, 'copy.db');
       const digest = await write(store.pathOf(original), output);
-      if (await store.hasIntact(digest.sha256)) return store.require(digest.sha256);
+      if (await work.hasIntact(digest.sha256)) return work.require(digest.sha256);
       const name = `${kind}-${digest.sha256.slice(0, 12)}.snapshot.db`;
-      return store.add(output, { name, at: clock.now().toISOString(), origin: 'received' }, digest.sha256);
+      return work.add(output, { name, at: clock.now().toISOString(), origin: 'received' }, digest.sha256);
     });
-  }
-
-  private async requireSpace({ directory }: SnapshotStore, { name, bytes }: StoredSnapshot): Promise<void> {
-    const freeBytes = await this.host.files.freeBytes(directory);
-    if (freeBytes >= bytes + spareBytes) return;
-    throw new Fault(
-      'failed',
-      `a copy of ${name} requires ${formatBytes(bytes + spareBytes)}, but ${directory} has ${formatBytes(freeBytes)} free`,
-      `free up disk space on the file system containing ${directory}, then run the same command again`,
-    );
   }
 }

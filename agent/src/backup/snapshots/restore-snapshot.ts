@@ -2,7 +2,7 @@
  * Restores a snapshot to a data directory with etcdutl or etcdctl. The directory is built under a temporary name,
  * synced and then renamed, so the destination never contains a partial restore.
  */
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { featuresOf, type InitialMember, renderInitialCluster, timeoutMsForSize } from '@etcd-agent/etcd';
 import {
   chownAndSyncTree,
@@ -10,6 +10,8 @@ import {
   FileError,
   type FileOwner,
   type Files,
+  gatedCall,
+  gatedWork,
   ignoreErrors,
   isInputCopied,
   type LauncherConfig,
@@ -17,11 +19,12 @@ import {
   runWithStallTimeout,
   type SharedPaths,
 } from '@etcd-agent/platform';
-import { Fault, formatBytes } from '@etcd-agent/protocol';
+import { etcdReserveBytes, Fault, formatBytes } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { createLauncher } from '../../host/launcher.js';
 import { findRestoreTool, type RestoreTool, restoreEnvironment } from '../../member/binary/restore-tool.js';
 import { isExitCausedByData } from './plan/exit-cause.js';
+import { copyFromShare, isLendable, prefersLocalCopy } from './restore-input.js';
 
 /** Disk space needed in addition to the database: one preallocated WAL segment, plus headroom for other programs. */
 const walBytes = 64 * 1024 ** 2;
@@ -63,6 +66,11 @@ export async function restoreSnapshot(host: Host, request: RestoreRequest): Prom
   await runRestoreTool(host.files, await createLauncher(host), await findRestoreTool(host), request);
 }
 
+/** The disk space for restoring a snapshot of this size. */
+export function restoreBytes(snapshotBytes: number): number {
+  return snapshotBytes + walBytes + spareBytes;
+}
+
 /** Like `restoreSnapshot`, with a given launcher and restore tool. */
 export async function runRestoreTool(
   files: Files,
@@ -80,23 +88,30 @@ export async function runRestoreTool(
     throw new Fault('refused', `${request.dataDir} already exists; refusing to overwrite it`);
   const part = `${request.dataDir}.part`;
   await files.removeTree(part);
-  // The launcher opens its input to the user's group during the run. That would expose a file in a public directory,
-  // and the first node to finish would lock out the others.
-  const mayLend = !request.isShared && (await isInPrivateDirectory(files, request.file));
+  // With a shared file, the first node to finish would lock out the others.
+  const mayLend = !request.isShared && (await isLendable(files, request.file));
   const lender = mayLend ? launcher : { ...launcher, lendsOnlyFrom: part };
   const bytes = await assertFreeSpace(files, request, lender);
+  const isCopied =
+    (await prefersLocalCopy(launcher, request.file, part)) &&
+    (await files.freeBytes(part)) >= bytes + restoreBytes(bytes) + etcdReserveBytes(0);
+  const input = isCopied ? join(part, 'snapshot.db') : request.file;
   try {
     await files.makeDirectory(part, { mode: 0o700 });
-    const result = await runWithStallTimeout(lender, {
-      binary: restoreTool.path,
-      directory: part,
-      input: request.file,
-      args: (visible) => argumentsOf(request, visible),
-      environment: restoreEnvironment,
-      timeoutMs: timeoutMsForSize(bytes),
-      ...(request.signal && { signal: request.signal }),
-    });
+    if (isCopied) await copyFromShare(files, request.file, input, request.signal);
+    const result = await gatedWork(input, (failed) =>
+      runWithStallTimeout(lender, {
+        binary: restoreTool.path,
+        directory: part,
+        input,
+        args: (visible) => argumentsOf(request, visible),
+        environment: restoreEnvironment,
+        timeoutMs: timeoutMsForSize(bytes),
+        signal: AbortSignal.any([failed, request.signal ?? failed]),
+      }),
+    );
     if (result.kind !== 'exited' || result.code !== 0) throw restoreFault(request, restoreTool.path, result);
+    if (isCopied) await files.remove(input);
     await files.move(join(part, outputName, 'member'), join(part, 'member'));
     await files.removeTree(join(part, outputName));
     await chownAndSyncTree(part, request.owner);
@@ -120,13 +135,6 @@ function restoreFault({ file }: RestoreRequest, restoreTool: string, result: Pro
   );
 }
 
-async function isInPrivateDirectory(files: Files, path: string): Promise<boolean> {
-  const parent = dirname(path);
-  const status = await files.stat(parent);
-  if (parent === path || status.kind !== 'directory') return false;
-  return (status.mode & 0o011) === 0 || (!status.link && isInPrivateDirectory(files, parent));
-}
-
 async function assertFreeSpace(
   files: Files,
   { file, dataDir }: RestoreRequest,
@@ -134,8 +142,8 @@ async function assertFreeSpace(
 ): Promise<number> {
   const status = await files.stat(file);
   if (status.kind !== 'file') throw new Fault('failed', `${file} is missing or is not a file`);
-  const copies = (await isInputCopied(file, user, lendsOnlyFrom)) ? 2 : 1;
-  const requiredBytes = copies * status.size + walBytes + spareBytes;
+  const copies = (await gatedCall(file, () => isInputCopied(file, user, lendsOnlyFrom))) ? 2 : 1;
+  const requiredBytes = restoreBytes(copies * status.size);
   const free = await files.freeBytes(dataDir);
   if (free >= requiredBytes) return status.size;
   throw new Fault(

@@ -12,6 +12,7 @@ import { BackupNode, ownIds } from '../testing/backup-node.js';
 import { createFile, databaseBytes, snapshotBytes, walFile, writeWal } from '../testing/data-files.js';
 import { copyMemberData, snapshotMember, snapshotQuarantinedData } from './snapshot-quarantine.js';
 import { SnapshotStore } from './snapshot-store.js';
+import { Snapshots } from './snapshots.js';
 import * as serving from './start-serving-etcd.js';
 import * as streaming from './stream-snapshot.js';
 import * as temporary from './temporary-etcd.js';
@@ -89,9 +90,9 @@ test('a member that commits during the copy yields no snapshot', async () => {
 });
 
 test('the disk must have space for the copy, its snapshot and a reserve', async () => {
-  const { node, store, wal } = setUp();
+  const { node, wal } = setUp();
   node.freeBytes = readFileSync(wal).length + 2 * databaseBytes().length + 128 * 1024 ** 2 - 1;
-  await expect(snapshotMember(node.host, store)).rejects.toThrow('requires');
+  await expect(new Snapshots(node.host).snapshotMember()).rejects.toThrow('no disk has space');
 });
 
 test.each([

@@ -10,12 +10,13 @@ import { cp, open } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { BoltError, isWalSegment, lastTransaction, WalTailReader } from '@etcd-agent/etcd';
 import { type Files, withSymlinkSafeTarget } from '@etcd-agent/platform';
-import { Fault, formatBytes, type StoredSnapshot } from '@etcd-agent/protocol';
+import { Fault, type StoredSnapshot } from '@etcd-agent/protocol';
 import { readWalEndPosition } from '../../heal/observe/local/local-facts.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { createLauncher } from '../../host/launcher.js';
 import { inspectActiveBinary } from '../../member/binary/etcd-binary.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
+import { fileBytes } from '../../member/data/file-systems.js';
 import { databasePath } from '../../member/data/read-database.js';
 import { walParentName } from '../../member/data/wal-links.js';
 import type { SnapshotStore } from './snapshot-store.js';
@@ -63,7 +64,6 @@ async function replayCopy(
   await store.prepare();
   const directory = store.testRestoreDir;
   await removeTestRestores(host, directory);
-  await assertFreeSpace(files, join(source, 'member'), store.directory);
   const part = join(store.uploadDir, 'aside.part');
   try {
     await files.makeDirectory(directory, { mode: 0o700 });
@@ -161,21 +161,14 @@ async function commitAll(files: Files, walDir: string): Promise<void> {
   }
 }
 
-/** Throws unless there is enough disk space for both a copy of the member's data and its snapshot. */
-async function assertFreeSpace(files: Files, member: string, directory: string): Promise<void> {
+/** Returns the disk space for both a copy of a member's data and its snapshot. */
+export async function memberCopyBytes(files: Files, dataDir: string): Promise<number> {
+  const member = join(dataDir, 'member');
   let copied = 0;
   for (const part of ['snap', 'wal'])
     for (const name of await files.list(join(member, part))) {
       const status = await files.stat(join(member, part, name));
       if (status.kind === 'file') copied += status.size;
     }
-  const database = await files.stat(join(member, 'snap', 'db'));
-  const requiredBytes = copied + (database.kind === 'file' ? database.size : 0) + spareBytes;
-  const free = await files.freeBytes(directory);
-  if (free >= requiredBytes) return;
-  throw new Fault(
-    'failed',
-    `a snapshot of ${member} requires ${formatBytes(requiredBytes)}, but ${directory} has ${formatBytes(free)} free`,
-    `free up disk space on the file system containing ${directory}, then run the same command again`,
-  );
+  return copied + (await fileBytes(files, databasePath(dataDir))) + spareBytes;
 }

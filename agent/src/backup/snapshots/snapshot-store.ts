@@ -16,7 +16,14 @@
 import { join } from 'node:path';
 import type { SnapshotDigestResult } from '@etcd-agent/etcd';
 import { SnapshotDigest } from '@etcd-agent/etcd';
-import { FileError, type Files, ignoreErrors, readChunks, systemClock } from '@etcd-agent/platform';
+import {
+  FileError,
+  type Files,
+  ignoreErrors,
+  isOnLocalDisk,
+  readChunks,
+  systemClock,
+} from '@etcd-agent/platform';
 import {
   Fault,
   type SnapshotContent,
@@ -41,6 +48,8 @@ export interface SnapshotEntry {
   readonly mark: SnapshotMark | undefined;
   readonly ownership: Ownership;
 }
+
+export type TestedContent = SnapshotContent & { readonly etcdVersion: string };
 
 type Pause = () => Promise<void>;
 
@@ -152,7 +161,7 @@ export class SnapshotStore {
    * Verifies a snapshot file and moves it into the store. The file must be fully written, synced to disk and on the
    * same file system as the store. If the contents do not match `sha256` or the embedded checksum, throws a Fault and
    * leaves the file in place. The stored name can differ from the requested one.
-   * @param digest the file's digest, if the caller computed it while writing
+   * @param digest the file's digest, if the caller computed it while writing. A file on a share is read again anyway
    */
   async add(
     from: string,
@@ -160,7 +169,8 @@ export class SnapshotStore {
     sha256?: string,
     digest?: SnapshotDigestResult,
   ): Promise<StoredSnapshot> {
-    const sum = digest === undefined ? await this.verify(from, sha256) : requireDigest(from, digest, sha256);
+    const isTrusted = digest !== undefined && (await isOnLocalDisk(from));
+    const sum = isTrusted ? requireDigest(from, digest, sha256) : await this.verify(from, sha256);
     const name = await this.layout.claim(about);
     const snapshot: StoredSnapshot = { ...about, ...sum, name, verified: null };
     const existing = await this.metadataFile(name).read();
@@ -262,19 +272,15 @@ export class SnapshotStore {
   }
 
   /** For a wrong or damaged snapshot, or another node's, the result is returned but not stored. */
-  async markVerified(
-    snapshot: StoredSnapshot,
-    { etcdVersion, ...content }: SnapshotContent & { readonly etcdVersion: string },
-    at: string,
-  ): Promise<StoredSnapshot> {
-    const verified: StoredSnapshot = { ...snapshot, verified: { at, content } };
+  async markVerified(snapshot: StoredSnapshot, content: TestedContent, at: string): Promise<StoredSnapshot> {
+    const verified = asVerified(snapshot, content, at);
     if ((await this.markOf(snapshot)) !== undefined || !(await this.owns(snapshot))) return verified;
     await this.writeMetadata(verified);
     const stored = new Set((await this.list()).map(({ sha256 }) => sha256));
     const versions = Object.entries((await this.testedFile().read()) ?? {}).filter(([sha256]) =>
       stored.has(sha256),
     );
-    await this.testedFile().save({ ...Object.fromEntries(versions), [snapshot.sha256]: etcdVersion });
+    await this.testedFile().save({ ...Object.fromEntries(versions), [snapshot.sha256]: content.etcdVersion });
     return verified;
   }
 
@@ -312,6 +318,14 @@ export class SnapshotStore {
   private writeMetadata(snapshot: StoredSnapshot): Promise<void> {
     return this.metadataFile(snapshot.name).save(storedSnapshotSchema.parse(snapshot));
   }
+}
+
+export function asVerified(
+  snapshot: StoredSnapshot,
+  { etcdVersion: _, ...content }: TestedContent,
+  at: string,
+): StoredSnapshot {
+  return { ...snapshot, verified: { at, content } };
 }
 
 function isOwn({ ownership }: SnapshotEntry): boolean {

@@ -34,14 +34,14 @@ test('a request can delete a received or partial copy, but never a scheduled sna
 test("other requests cannot touch a task's files, which are removed even if it fails", async () => {
   const { node, snapshots, store, upload } = await setUp();
   const { sha256 } = node.addSnapshot({ origin: 'received' });
-  const task = snapshots.withTestDirectory('replaying', async () => {
+  const task = snapshots.withWorkDirectory('replaying', { bytes: 0 }, async () => {
     const file = createFile(join(store.testRestoreDir, 'db'));
     for (const request of [
       () => snapshots.forget(sha256),
       () => snapshots.verify(sha256, true),
       () => snapshots.testOnce(sha256),
       () => snapshots.copyDatabase(),
-      () => snapshots.withTestDirectory('replaying', async () => {}),
+      () => snapshots.withWorkDirectory('replaying', { bytes: 0 }, async () => {}),
       () => upload('abc', Buffer.of(1)),
     ])
       await expect(request()).rejects.toMatchObject({ kind: 'busy' });
@@ -149,6 +149,6 @@ test('a received file is synced before it enters the store', async () => {
     expect(isSynced(part)).toBe(true);
     return add(part, ...rest);
   };
-  await snapshots.acceptReceived(store, sha256);
+  await snapshots.receiver.accept(store, sha256);
   expect(await store.list()).toMatchObject([{ sha256 }]);
 });

@@ -1,7 +1,4 @@
-/** Handles snapshot requests on this host, one long-running task at a time. */
-
-import type { SnapshotDigestResult } from '@etcd-agent/etcd';
-import { FileError, ignoreErrors, syncFile } from '@etcd-agent/platform';
+import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import {
   type BinaryChunk,
   describeDefect,
@@ -12,35 +9,31 @@ import {
   type StoredSnapshot,
 } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import {
-  beginUpload,
-  partialUploadPath,
-  receiveUploadChunk,
-  type UploadMetadata,
-} from '../../host/file-upload.js';
+import type { UploadMetadata } from '../../host/file-upload.js';
 import { Mutex } from '../../host/mutex.js';
 import { SingleTask } from '../../host/single-task.js';
 import { findRestoreTool } from '../../member/binary/restore-tool.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
+import { fileBytes } from '../../member/data/file-systems.js';
 import { findQuarantine } from '../../member/data/quarantine-data.js';
+import { databasePath } from '../../member/data/read-database.js';
 import { copyDatabase } from './copy-database.js';
 import { Layouts } from './layout/layouts.js';
-import { assertRestorable } from './requirements.js';
-import { type RestoreRequest, restoreSnapshot } from './restore-snapshot.js';
+import { type RestoreRequest, restoreBytes, restoreSnapshot } from './restore-snapshot.js';
 import { SnapshotMarks } from './retention/snapshot-marks.js';
-import { snapshotQuarantinedData } from './snapshot-quarantine.js';
-import { damagedCopyFault, SnapshotStore } from './snapshot-store.js';
+import { memberCopyBytes, snapshotMember, snapshotQuarantinedData } from './snapshot-quarantine.js';
+import { asVerified, SnapshotStore } from './snapshot-store.js';
 import {
   type SnapshotTestOptions,
   takeScheduledSnapshot,
   testScheduledSnapshot,
 } from './take-scheduled-snapshot.js';
-import { removeTestRestores, testRestore } from './test-restore.js';
+import { removeTestRestores, testRestore, testRestoreSpace } from './test-restore.js';
+import type { WorkRequest } from './work/plan/choose-work-disk.js';
+import { type FoundSnapshot, SnapshotFinder } from './work/snapshot-finder.js';
+import { SnapshotReceiver } from './work/snapshot-receiver.js';
+import { WorkDirectories } from './work/work-directories.js';
 
-/** Size of one WAL segment. A restore needs this much disk space in addition to the size of the database. */
-const walBytes = 64 * 1024 ** 2;
-/** Bounds the unwritten data that could delay etcd's syncs. The checksum detects a part that a power cut has lost. */
-const syncEveryBytes = 32 * fileChunkBytesMax;
 /** A transfer keeps its turn for this long after a chunk, which also covers a reconnect. */
 const transferIdleMsMax = 30_000;
 
@@ -53,17 +46,22 @@ export type RestoreDataDirRequest = Omit<RestoreRequest, 'file' | 'checksum'>;
 export class Snapshots {
   readonly task = new SingleTask();
   readonly marks: SnapshotMarks;
+  readonly work: WorkDirectories;
+  readonly finder: SnapshotFinder;
+  readonly receiver: SnapshotReceiver;
   private readonly layouts: Layouts;
   private readonly pieces = new Mutex();
   /** The directory that a restore is writing. */
   private restoring: string | undefined;
-  private uploadBytes = 0;
   private transferUntilMs = 0;
-  private lastRead: { readonly snapshot: StoredSnapshot; readonly atMs: number } | undefined;
+  private lastRead: (FoundSnapshot & { readonly atMs: number }) | undefined;
 
   constructor(private readonly host: AgentHost) {
     this.marks = new SnapshotMarks(host.files, host.clock);
     this.layouts = new Layouts(host);
+    this.work = new WorkDirectories(host, this.marks, () => this.store());
+    this.finder = new SnapshotFinder(host.files, this.work);
+    this.receiver = new SnapshotReceiver(host, this.work, this.finder);
   }
 
   /** Describes the work that a scheduled snapshot must wait for. */
@@ -89,9 +87,10 @@ export class Snapshots {
   async removeInterrupted(): Promise<void> {
     await this.task
       .run('cleaning up an interrupted test restore', async () => {
-        const { layout, testRestoreDir } = await this.store();
-        await removeTestRestores(this.host, testRestoreDir);
-        await layout.inherit();
+        for (const { layout, testRestoreDir } of await this.work.all()) {
+          await removeTestRestores(this.host, testRestoreDir);
+          await layout.inherit();
+        }
       })
       .catch((error: unknown) => this.host.log.error({ err: error }, 'cannot clean up a test restore'));
   }
@@ -106,121 +105,111 @@ export class Snapshots {
   }
 
   async progress(): Promise<{ task: string | null; writtenBytes: number }> {
-    const { uploadDir, testRestoreDir } = await this.store();
+    const backups = await this.store();
+    const { uploadDir, testRestoreDir } = this.work.latest ?? backups;
     // The task can delete a file while it is being measured.
     const measure = async (path: string) =>
       (await this.host.files.usedBytes(path).catch(ignoreErrors(FileError))) ?? 0;
     if (this.restoring !== undefined)
       return { task: 'restoring a snapshot', writtenBytes: await measure(this.restoring) };
-    return {
-      task: this.task.current ?? null,
-      writtenBytes: (await measure(uploadDir)) + (await measure(testRestoreDir)),
-    };
+    let writtenBytes = 0;
+    for (const path of new Set([uploadDir, testRestoreDir, backups.uploadDir]))
+      writtenBytes += await measure(path);
+    return { task: this.task.current ?? null, writtenBytes };
   }
 
   async beginUpload(file: UploadMetadata): Promise<{ received: number }> {
-    const store = await this.store();
-    const known = await store.find(file.sha256);
+    const known = await this.finder.find(file.sha256);
     // An altered snapshot must not block the restore of an intact copy.
-    if (known !== undefined && (await store.markOf(known))?.kind !== 'altered')
-      return { received: file.bytes };
+    if (known !== undefined && !(await isAltered(known))) return { received: file.bytes };
     return this.task.run('receiving a snapshot', async () => {
-      const received = await this.prepareToReceive(store, file);
-      this.uploadBytes = file.bytes;
+      const { received } = await this.receiver.begin(file);
       this.recordTransfer(received, file.bytes);
       return { received };
     });
   }
 
-  /** Checks that this host can store and restore the file. Returns the size of an earlier partial copy. */
-  async prepareToReceive(store: SnapshotStore, file: UploadMetadata): Promise<number> {
-    await assertRestorable(this.host, store.directory);
-    await store.prepare();
-    return beginUpload(this.host.files, store.uploadDir, file, {
-      verb: 'restore',
-      bytes: file.bytes + walBytes,
-    });
-  }
-
   /** Chunks that arrive together are written in order. */
   receivePiece(piece: FileChunk | BinaryChunk): Promise<{ received: number }> {
-    return this.pieces.run(async () => {
-      const { uploadDir } = await this.store();
-      return this.task.run('receiving a snapshot', async () => {
-        const received = await receiveUploadChunk(this.host.files, uploadDir, piece, syncEveryBytes);
-        this.recordTransfer(received, this.uploadBytes);
+    return this.pieces.run(() =>
+      this.task.run('receiving a snapshot', async () => {
+        const { received, bytes } = await this.receiver.append(piece);
+        this.recordTransfer(received, bytes);
         return { received };
-      });
-    });
+      }),
+    );
   }
 
   /** See `snapshot.verify`. */
   async verify(sha256: string, shouldTestRestore: boolean): Promise<StoredSnapshot> {
-    const store = await this.store();
     return this.task.run('verifying a snapshot', async () => {
-      const snapshot = await this.requireIntact(store, sha256);
+      const { store, snapshot } = await this.requireIntact(sha256);
       if (!shouldTestRestore) return snapshot;
       const defect = await store.check(snapshot, this.host.database);
       if (defect !== undefined)
         throw new Fault('refused', `${snapshot.name} ${describeDefect(defect)}`, 'coordinator snapshot list');
-      return this.testRestore(store, snapshot, this.host.config.etcdBinary);
+      return this.testRestore({ store, snapshot }, this.host.config.etcdBinary);
     });
   }
 
   /** Like `testOnce`, this is part of a restore, for which the operator may have accepted a defect. */
   async verifyWith(sha256: string, etcdBinary: string): Promise<StoredSnapshot> {
-    const store = await this.store();
     return this.task.run('verifying a snapshot', async () =>
-      this.testRestore(store, await this.requireIntact(store, sha256), etcdBinary),
+      this.testRestore(await this.requireIntact(sha256), etcdBinary),
     );
   }
 
   /** See `snapshot.check`. */
   async check(sha256: string): Promise<{ defect: SnapshotDefect | null; warnings: string[] }> {
-    const store = await this.store();
-    const snapshot = await store.require(sha256);
+    const { store, snapshot } = await this.finder.require(sha256);
     const defect = (await store.check(snapshot, this.host.database)) ?? null;
     return { defect, warnings: [...(this.marks.checked.get(store.pathOf(snapshot)) ?? [])] };
   }
 
   /** See `snapshot.test`. */
   async testOnce(sha256: string): Promise<StoredSnapshot> {
-    const store = await this.store();
-    const snapshot = await store.require(sha256);
+    const { store, snapshot } = await this.finder.require(sha256);
     const { etcd } = await findRestoreTool(this.host);
     if (await store.isTestedWith(snapshot, etcd.version.text)) return snapshot;
     return this.task.run('testing a snapshot', () =>
-      this.testRestore(store, snapshot, this.host.config.etcdBinary),
+      this.testRestore({ store, snapshot }, this.host.config.etcdBinary),
     );
   }
 
   /** Creates a snapshot from the local database file, for use when etcd does not respond. */
   async copyDatabase(): Promise<StoredSnapshot> {
-    const store = await this.store();
-    const spec = await effectiveSpec(this.host);
-    if (spec === undefined)
-      throw new Fault('refused', 'this node has not been configured yet', 'coordinator bootstrap');
-    return this.task.run('copying the database', () => copyDatabase(this.host, store, spec.etcd.dataDir));
+    const dataDir = await this.dataDir();
+    const bytes = await fileBytes(this.host.files, databasePath(dataDir));
+    return this.withWorkDirectory(
+      'copying the database',
+      { bytes, extraBytes: restoreBytes(bytes) },
+      (work) => copyDatabase(this.host, work, dataDir),
+    );
+  }
+
+  /** See `snapshot.ofWal`. */
+  async snapshotMember(): Promise<StoredSnapshot> {
+    const bytes = await memberCopyBytes(this.host.files, await this.dataDir());
+    return this.withWorkDirectory('replaying the WAL', { bytes }, (work) => snapshotMember(this.host, work));
   }
 
   /** Creates a snapshot from the etcd data that was quarantined on this node during the given operation. */
   async snapshotQuarantine(operation: string): Promise<StoredSnapshot> {
-    const store = await this.store();
     const spec = await effectiveSpec(this.host);
     const kept = spec === undefined ? null : await findQuarantine(this.host, spec, operation);
     if (kept === null)
       throw new Fault('refused', `this node has no quarantined data directory from operation ${operation}`);
-    return this.task.run('creating a snapshot of quarantined data', () =>
-      snapshotQuarantinedData(this.host, store, kept.path),
+    const bytes = await memberCopyBytes(this.host.files, kept.path);
+    return this.withWorkDirectory('creating a snapshot of quarantined data', { bytes }, (work) =>
+      snapshotQuarantinedData(this.host, work, kept.path),
     );
   }
 
   async read(sha256: string, offset: number): Promise<{ bytes: number; attachment: Uint8Array }> {
-    const store = await this.store();
     // Finding a snapshot reads the metadata of all of them, which takes longer than a chunk.
-    const known = offset > 0 && this.isBeingRead(sha256) ? this.lastRead?.snapshot : undefined;
-    const snapshot = known ?? (await store.require(sha256));
-    this.lastRead = { snapshot, atMs: this.host.clock.monotonicMs() };
+    const known = offset > 0 && this.isBeingRead(sha256) ? this.lastRead : undefined;
+    const { store, snapshot } = known ?? (await this.finder.require(sha256));
+    this.lastRead = { store, snapshot, atMs: this.host.clock.monotonicMs() };
     const attachment = await this.host.files.readRange(
       store.pathOf(snapshot),
       offset,
@@ -231,15 +220,14 @@ export class Snapshots {
   }
 
   async forget(sha256: string): Promise<{ removed: boolean }> {
-    const store = await this.store();
     return this.task.run('removing a snapshot', async () => {
-      await this.host.files.remove(partialUploadPath(store.uploadDir, sha256));
-      const snapshot = await store.find(sha256);
+      await this.receiver.discard(sha256);
       // An uploaded file can be identical to a scheduled snapshot, which only the retention policy deletes.
-      if (snapshot?.origin !== 'received') return { removed: false };
-      const removed = await store.owns(snapshot);
-      await store.remove(snapshot);
-      return { removed };
+      const copies = (await this.finder.list()).filter(
+        ({ snapshot }) => snapshot.sha256 === sha256 && snapshot.origin === 'received',
+      );
+      for (const { store, snapshot } of copies) await store.remove(snapshot);
+      return { removed: copies.length > 0 };
     });
   }
 
@@ -248,8 +236,7 @@ export class Snapshots {
    * corrupt, throws a Fault without creating the directory.
    */
   async restore(sha256: string, order: RestoreDataDirRequest): Promise<void> {
-    const store = await this.store();
-    const snapshot = await store.require(sha256);
+    const { store, snapshot } = await this.finder.require(sha256);
     const file = store.pathOf(snapshot);
     await store.verifyStored(snapshot);
     this.restoring = `${order.dataDir}.part`;
@@ -269,27 +256,26 @@ export class Snapshots {
   /** Takes and verifies a scheduled snapshot; see `takeScheduledSnapshot`. */
   async takeScheduled(options: SnapshotTestOptions): Promise<StoredSnapshot> {
     const store = await this.store();
-    return this.task.run('taking a snapshot', () => takeScheduledSnapshot(this.host, store, options));
-  }
-
-  /** Repeats the interrupted test of a scheduled snapshot. */
-  testScheduled(snapshot: StoredSnapshot, options: SnapshotTestOptions): Promise<StoredSnapshot> {
-    return this.withTestDirectory('testing a snapshot', (store) =>
-      testScheduledSnapshot(this.host, store, snapshot, options),
+    return this.task.run('taking a snapshot', () =>
+      takeScheduledSnapshot(this.host, store, this.work, options),
     );
   }
 
-  /** Runs a task that uses the directory of the test restores, and then removes its files and processes. */
-  async withTestDirectory<T>(what: string, act: (store: SnapshotStore) => Promise<T>): Promise<T> {
+  /** Repeats the interrupted test of a scheduled snapshot. */
+  async testScheduled(snapshot: StoredSnapshot, options: SnapshotTestOptions): Promise<StoredSnapshot> {
     const store = await this.store();
-    return this.task.run(what, async () => {
-      await store.prepare();
-      try {
-        return await act(store);
-      } finally {
-        await removeTestRestores(this.host, store.testRestoreDir);
-      }
-    });
+    return this.task.run('testing a snapshot', () =>
+      testScheduledSnapshot(this.host, { store, snapshot }, this.work, options),
+    );
+  }
+
+  /** Runs a task in a working directory; see `WorkDirectories.use`. */
+  withWorkDirectory<T>(
+    what: string,
+    request: WorkRequest,
+    act: (work: SnapshotStore) => Promise<T>,
+  ): Promise<T> {
+    return this.task.run(what, () => this.work.use(request, act));
   }
 
   async remove(snapshots: readonly StoredSnapshot[]): Promise<void> {
@@ -319,56 +305,39 @@ export class Snapshots {
     return new SnapshotStore(files, spec?.snapshots?.dir ?? paths.snapshotsDir, this.marks, layout);
   }
 
-  /** Adds a completely transferred file to the store. A corrupt file is deleted so that a retry does not reuse it. */
-  async acceptReceived(
-    store: SnapshotStore,
-    sha256: string,
-    digest?: SnapshotDigestResult,
-  ): Promise<StoredSnapshot> {
-    const { files, clock } = this.host;
-    const part = partialUploadPath(store.uploadDir, sha256);
-    if (!(await files.exists(part)))
-      throw new Fault('refused', 'this snapshot has not been uploaded', 'run the same command again');
-    const about = {
-      name: `received-${sha256.slice(0, 12)}.snapshot.db`,
-      at: clock.now().toISOString(),
-      origin: 'received',
-    } as const;
-    await syncFile(part);
-    try {
-      return await store.add(part, about, sha256, digest);
-    } catch (error) {
-      if (!(error instanceof Fault)) throw error;
-      // A failed cleanup must not mask the reason for the rejection.
-      await files.remove(part).catch(ignoreErrors(FileError));
-      throw damagedCopyFault(error);
-    }
+  private async dataDir(): Promise<string> {
+    const spec = await effectiveSpec(this.host);
+    if (spec !== undefined) return spec.etcd.dataDir;
+    throw new Fault('refused', 'this node has not been configured yet', 'coordinator bootstrap');
   }
 
-  private async requireIntact(store: SnapshotStore, sha256: string): Promise<StoredSnapshot> {
-    const known = await store.find(sha256);
-    if (known === undefined) return this.acceptReceived(store, sha256);
-    const isUploaded = await this.host.files.exists(partialUploadPath(store.uploadDir, sha256));
-    if (isUploaded && (await store.markOf(known))?.kind === 'altered')
-      return this.acceptReceived(store, sha256);
-    await store.verifyStored(known);
+  private async requireIntact(sha256: string): Promise<FoundSnapshot> {
+    const known = await this.finder.find(sha256);
+    const store = await this.finder.findUpload(sha256);
+    if (store !== undefined && (known === undefined || (await isAltered(known))))
+      return { store, snapshot: await this.receiver.accept(store, sha256) };
+    if (known === undefined) {
+      // A directory that cannot be read is the more likely cause.
+      await (await this.store()).list();
+      throw new Fault('refused', 'this snapshot has not been uploaded', 'run the same command again');
+    }
+    await known.store.verifyStored(known.snapshot);
     return known;
   }
 
-  private async testRestore(
-    store: SnapshotStore,
-    snapshot: StoredSnapshot,
-    etcdBinary: string,
-  ): Promise<StoredSnapshot> {
-    const { host } = this;
-    await store.prepare();
-    const shouldTestRestore = {
-      file: store.pathOf(snapshot),
-      checksum: snapshot.seal,
-      directory: store.testRestoreDir,
-    };
-    const content = await testRestore({ ...host, config: { ...host.config, etcdBinary } }, shouldTestRestore);
+  private async testRestore({ store, snapshot }: FoundSnapshot, etcdBinary: string): Promise<StoredSnapshot> {
+    const host = { ...this.host, config: { ...this.host.config, etcdBinary } };
+    const content = await this.work.use(testRestoreSpace(snapshot), ({ testRestoreDir }) =>
+      testRestore(host, { file: store.pathOf(snapshot), checksum: snapshot.seal, directory: testRestoreDir }),
+    );
     host.log.info({ snapshot: snapshot.name, content }, 'test restore succeeded');
-    return store.markVerified(snapshot, content, host.clock.now().toISOString());
+    const at = host.clock.now().toISOString();
+    // A snapshot on a full or read-only mount can be restored, although its test cannot be recorded.
+    const recorded = await store.markVerified(snapshot, content, at).catch(ignoreErrors(FileError));
+    return recorded ?? asVerified(snapshot, content, at);
   }
+}
+
+async function isAltered({ store, snapshot }: FoundSnapshot): Promise<boolean> {
+  return (await store.markOf(snapshot))?.kind === 'altered';
 }

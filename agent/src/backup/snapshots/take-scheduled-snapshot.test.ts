@@ -6,6 +6,7 @@ import { BackupNode, testedContent } from '../testing/backup-node.js';
 import { createFile, databaseBytes, snapshotBytes } from '../testing/data-files.js';
 import * as comparison from './compare-snapshot.js';
 import { SnapshotStore } from './snapshot-store.js';
+import { Snapshots } from './snapshots.js';
 import * as streaming from './stream-snapshot.js';
 import { TestInterruptedError, takeScheduledSnapshot } from './take-scheduled-snapshot.js';
 import * as testing from './test-restore.js';
@@ -26,7 +27,7 @@ function setUp({ bytes = snapshotBytes(), isOutvoted = false } = {}) {
     return testedContent;
   });
   const take = (signal?: AbortSignal) =>
-    takeScheduledSnapshot(node.host, store, {
+    takeScheduledSnapshot(node.host, store, new Snapshots(node.host).work, {
       spec: node.spec,
       priority: 'low',
       cluster: {} as never,

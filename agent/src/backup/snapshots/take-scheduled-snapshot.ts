@@ -16,7 +16,9 @@ import type { SnapshotVerdict } from './plan/snapshot-verdict.js';
 import { assertRestorable } from './requirements.js';
 import type { SnapshotStore } from './snapshot-store.js';
 import { streamSnapshot } from './stream-snapshot.js';
-import { testRestore } from './test-restore.js';
+import { testRestore, testRestoreSpace } from './test-restore.js';
+import type { FoundSnapshot } from './work/snapshot-finder.js';
+import type { WorkDirectories } from './work/work-directories.js';
 
 export interface SnapshotTestOptions {
   /** The spec under which the snapshot is taken. */
@@ -41,6 +43,7 @@ export class TestInterruptedError extends Error {
 export async function takeScheduledSnapshot(
   host: AgentHost,
   store: SnapshotStore,
+  work: WorkDirectories,
   options: SnapshotTestOptions,
 ): Promise<StoredSnapshot> {
   const { spec } = options;
@@ -63,7 +66,7 @@ export async function takeScheduledSnapshot(
     // A damaged database is kept, because it may be the last copy of the data.
     if ((await store.check(kept, host.database)) !== undefined) return kept;
     for (const snapshot of superseded) await store.remove(snapshot);
-    return await testScheduledSnapshot(host, store, kept, options);
+    return await testScheduledSnapshot(host, { store, snapshot: kept }, work, options);
   } finally {
     await files
       .remove(part)
@@ -76,8 +79,8 @@ export async function takeScheduledSnapshot(
 /** Runs the test restore, and compares its keys with the other members'. */
 export async function testScheduledSnapshot(
   host: AgentHost,
-  store: SnapshotStore,
-  snapshot: StoredSnapshot,
+  { store, snapshot }: FoundSnapshot,
+  work: WorkDirectories,
   { spec, priority, cluster, signal }: SnapshotTestOptions,
 ): Promise<StoredSnapshot> {
   let verdict: SnapshotVerdict | undefined;
@@ -89,17 +92,20 @@ export async function testScheduledSnapshot(
       memberId: spec.memberId,
       incarnationId: spec.cluster.bootstrapId,
     };
-    const content = await testRestore(host, {
-      file: store.pathOf(snapshot),
-      checksum: snapshot.seal,
-      directory: store.testRestoreDir,
-      priority,
-      signal,
-      async inspect(connection) {
-        if (spec.agents.length > 1)
-          verdict = await compareSnapshot(host, cluster, { ...about, connection, signal });
-      },
-    });
+    const space = { ...testRestoreSpace(snapshot), isRoutine: true };
+    const content = await work.use(space, ({ testRestoreDir }) =>
+      testRestore(host, {
+        file: store.pathOf(snapshot),
+        checksum: snapshot.seal,
+        directory: testRestoreDir,
+        priority,
+        signal,
+        async inspect(connection) {
+          if (spec.agents.length > 1)
+            verdict = await compareSnapshot(host, cluster, { ...about, connection, signal });
+        },
+      }),
+    );
     const at = host.clock.now().toISOString();
     if (verdict?.kind === 'wrong')
       return await store.markDefective(snapshot, { kind: 'wrong', reason: verdict.reason, at });

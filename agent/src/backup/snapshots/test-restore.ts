@@ -11,11 +11,12 @@ import {
   removeAbandonedUnits,
   signalProcess,
 } from '@etcd-agent/platform';
-import { Fault, type SnapshotContent } from '@etcd-agent/protocol';
+import { Fault, type SnapshotContent, type StoredSnapshot } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { createLauncher } from '../../host/launcher.js';
 import { findRestoreTool, type RestoreTool } from '../../member/binary/restore-tool.js';
-import { runRestoreTool } from './restore-snapshot.js';
+import { restoreBytes, runRestoreTool } from './restore-snapshot.js';
+import type { TestedContent } from './snapshot-store.js';
 import { startServingEtcd } from './start-serving-etcd.js';
 import {
   createCredentials,
@@ -23,6 +24,7 @@ import {
   type TemporaryEtcd,
   temporaryDataDir,
 } from './temporary-etcd.js';
+import type { WorkRequest } from './work/plan/choose-work-disk.js';
 
 const pollMs = 50;
 /**
@@ -38,8 +40,6 @@ type Host = Pick<
   AgentHost,
   'config' | 'paths' | 'services' | 'accounts' | 'files' | 'clock' | 'chance' | 'log'
 >;
-
-type TestedContent = SnapshotContent & { readonly etcdVersion: string };
 
 export interface TestRestoreRequest {
   readonly file: string;
@@ -69,6 +69,11 @@ export async function testRestore(host: Host, request: TestRestoreRequest): Prom
       .removeTree(directory)
       .catch((error: unknown) => host.log.warn({ err: error }, 'cannot clean up a test restore'));
   }
+}
+
+/** A stored backup may have to be copied first. */
+export function testRestoreSpace({ bytes, origin }: StoredSnapshot): WorkRequest {
+  return { bytes: restoreBytes(bytes), extraBytes: origin === 'scheduled' ? bytes : 0 };
 }
 
 /** Like `testRestore`, with a given launcher and restore tool. The caller removes the directory. */

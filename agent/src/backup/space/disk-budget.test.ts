@@ -176,13 +176,25 @@ function addQuarantines(node: BackupNode, names: readonly string[]): void {
   });
 }
 
-test('old quarantines make space for a repair while a task waits for the snapshot directory', async () => {
+test('without the snapshot directory, old quarantines make space for a repair, but not for a running task', async () => {
   const { node, snapshots, budget } = await setUp();
   const paths = ['old', 'new'].map((name) => quarantinePaths(node.dataDir, name).sibling);
   for (const path of paths) createFile(join(path, 'member', 'snap', 'db'));
   const endedAt = new Date(node.nowMs).toISOString();
   node.healState = { history: paths.map((path) => ({ quarantines: [path], endedAt })) };
-  void snapshots.task.run('taking a snapshot', () => new Promise(() => {}));
+  await snapshots.task.run('testing a snapshot', () => budget.enforceOnDataDisk());
+  expect(paths.map((path) => existsSync(path))).toEqual([true, true]);
   await budget.enforceOnDataDisk();
   expect(paths.map((path) => existsSync(path))).toEqual([false, true]);
+});
+
+test('a working file in the state directory expires, also while the snapshot directory is unavailable', async () => {
+  const { node, budget } = await setUp();
+  node.freeBytes = 1024 ** 4;
+  createFile(join(node.host.paths.stateDir, '.etcd-agent-work', 'incoming', 'abc.part'));
+  await budget.enforceOnDataDisk();
+  expect(node.listFiles(/abc.part/)).toHaveLength(1);
+  node.nowMs += 25 * hourMs;
+  await budget.enforceOnDataDisk();
+  expect(node.listFiles(/abc.part/)).toEqual([]);
 });

@@ -37,14 +37,16 @@ export class DiskBudget implements SpaceBudget {
   private shortRetention: DiskBudgetView['shortRetention'] = null;
   private planned = { atMs: Number.NEGATIVE_INFINITY, generation: 0, dbSizeBytes: 0 };
   private readonly temporaryFiles: TemporaryFiles;
+  private readonly localFiles: TemporaryFiles;
 
   constructor(
     private readonly host: AgentHost,
     private readonly healer: Pick<Healer, 'lastAssessment' | 'events'>,
-    private readonly snapshots: Pick<Snapshots, 'store' | 'task'>,
+    private readonly snapshots: Pick<Snapshots, 'store' | 'task' | 'work' | 'finder'>,
     private readonly archiver: Pick<Archiver, 'whileStopped' | 'storedBytes'>,
   ) {
     this.temporaryFiles = new TemporaryFiles(host);
+    this.localFiles = new TemporaryFiles(host);
   }
 
   async view(): Promise<DiskBudgetView> {
@@ -81,10 +83,9 @@ export class DiskBudget implements SpaceBudget {
   /** Replaces `enforce` while the snapshot directory is unavailable, because a repair may be waiting for disk space. */
   async enforceOnDataDisk(): Promise<void> {
     const assessment = this.healer.lastAssessment();
-    if (assessment === undefined || isMemberUsingReserve(assessment)) return;
+    if (assessment === undefined || this.isReserveInUse(assessment)) return;
     if (!this.beginRound(assessment, true)) return;
-    const items = await this.planDataDisk(assessment, await this.listQuarantines(assessment.spec));
-    if (!isMemberUsingReserve(this.healer.lastAssessment() ?? assessment)) await this.removeEach(items);
+    await this.remove(await this.planDataDisk(assessment, await this.listLocalItems(assessment.spec)));
   }
 
   /** Returns false if the previous plan is recent enough. */
@@ -116,7 +117,7 @@ export class DiskBudget implements SpaceBudget {
     const { snapshots: policy, etcd } = spec;
     const store = await this.snapshots.store();
     const isShared = (await deviceOf(files, etcd.dataDir)) === (await deviceOf(files, store.directory));
-    const quarantines = await this.listQuarantines(spec);
+    const localItems = await this.listLocalItems(spec);
 
     const etcdBytes = etcdReserveBytes(dbSizeBytes);
     const needs: FreeSpaceRequirements = {
@@ -136,7 +137,11 @@ export class DiskBudget implements SpaceBudget {
       policy?.everyMs ?? Number.POSITIVE_INFINITY,
       clock.now().getTime(),
     );
-    const others = [...(await this.temporaryFiles.list(store, stored)), ...(isShared ? quarantines : [])];
+    const temporary = await this.temporaryFiles.list(
+      [store],
+      stored.map((snapshot) => ({ store, snapshot })),
+    );
+    const others = [...temporary, ...(isShared ? localItems : [])];
     const isShort = freeBytes < Math.max(needs.etcdBytes, needs.snapshotBytes);
     const logs = isShort ? await logDiskItems(this.host, store, snapshots, historyIdOf(spec.cluster)) : [];
     const plan = planDiskCleanup(freeBytes, [...snapshots, ...logs, ...others], needs);
@@ -152,14 +157,14 @@ export class DiskBudget implements SpaceBudget {
     };
     this.shortRetention = policy ? retentionShortfall(policy, space) : null;
     if (isShared) return [...plan.remove];
-    return [...plan.remove, ...(await this.planDataDisk({ spec, observed }, quarantines))];
+    return [...plan.remove, ...(await this.planDataDisk({ spec, observed }, localItems))];
   }
 
   private async planDataDisk(
     { spec, observed }: Pick<HealAssessment, 'spec' | 'observed'>,
-    quarantines: readonly RemovableDiskItem[],
+    localItems: readonly RemovableDiskItem[],
   ): Promise<readonly RemovableDiskItem[]> {
-    return planDiskCleanup(await this.host.files.freeBytes(spec.etcd.dataDir), quarantines, {
+    return planDiskCleanup(await this.host.files.freeBytes(spec.etcd.dataDir), localItems, {
       isClusterDown: isClusterDown(observed),
       etcdBytes: etcdReserveBytes(this.planned.dbSizeBytes),
       archiveBytes: 0,
@@ -168,15 +173,18 @@ export class DiskBudget implements SpaceBudget {
     }).remove;
   }
 
-  private async listQuarantines(spec: MemberSpec): Promise<RemovableDiskItem[]> {
+  /** Lists the quarantines, and the working files outside the snapshot directory. */
+  private async listLocalItems(spec: MemberSpec): Promise<RemovableDiskItem[]> {
     const { files } = this.host;
     const dataDevice = await deviceOf(files, spec.etcd.dataDir);
-    const quarantines: RemovableDiskItem[] = [];
-    // Deleting a WAL on a separate disk frees nothing here.
-    for (const item of await quarantineDiskItems(this.host, spec))
-      if ((await deviceOf(files, item.path)) === dataDevice) quarantines.push(item);
-      else if (item.retention === 'expired') quarantines.push({ ...item, bytes: 0 });
-    return quarantines;
+    const localItems: RemovableDiskItem[] = [];
+    const { work, finder } = this.snapshots;
+    const workingFiles = await this.localFiles.list(await work.local(), await finder.list('local'));
+    // Deleting a WAL or a working file on a separate disk frees nothing here.
+    for (const item of [...(await quarantineDiskItems(this.host, spec)), ...workingFiles])
+      if ((await deviceOf(files, item.path)) === dataDevice) localItems.push(item);
+      else if (item.retention === 'expired') localItems.push({ ...item, bytes: 0 });
+    return localItems;
   }
 
   private async remove(items: readonly RemovableDiskItem[]): Promise<void> {

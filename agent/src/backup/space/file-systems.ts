@@ -2,15 +2,10 @@
 
 import type { Files } from '@etcd-agent/platform';
 import type { AgentMethods, RpcResult } from '@etcd-agent/protocol';
-import { deviceOf } from '../../member/data/file-systems.js';
+import { deviceOf, fileBytes } from '../../member/data/file-systems.js';
 import { databasePath } from '../../member/data/read-database.js';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import { totalBytes } from './plan/plan-disk.js';
-
-export async function fileBytes(files: Files, path: string): Promise<number> {
-  const status = await files.stat(path);
-  return status.kind === 'file' ? status.size : 0;
-}
 
 export async function readDiskCapacity(
   files: Files,

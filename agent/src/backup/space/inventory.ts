@@ -3,11 +3,12 @@ import { join } from 'node:path';
 import type { MemberSpec, StoredSnapshot } from '@etcd-agent/protocol';
 import { listRepairQuarantines, removeQuarantine } from '../../heal/execute/quarantines.js';
 import type { AgentHost } from '../../host/agent-host.js';
+import { fileBytes } from '../../member/data/file-systems.js';
 import { listDirectory, listHistories, listSegments, segmentPath } from '../history/archive/layout.js';
 import { listBaseSnapshots } from '../history/base-snapshots.js';
 import { lastTakenBy, snapshotAges } from '../snapshots/retention/snapshot-order.js';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
-import { fileBytes } from './file-systems.js';
+import type { FoundSnapshot } from '../snapshots/work/snapshot-finder.js';
 import type { DiskItem, RetentionClass } from './plan/plan-disk.js';
 
 export interface RemovableDiskItem extends DiskItem {
@@ -111,16 +112,24 @@ export class TemporaryFiles {
 
   constructor(private readonly host: Host) {}
 
-  async list(store: SnapshotStore, stored: readonly StoredSnapshot[]): Promise<RemovableDiskItem[]> {
+  async list(
+    stores: readonly SnapshotStore[],
+    stored: readonly FoundSnapshot[],
+  ): Promise<RemovableDiskItem[]> {
     const { files, clock } = this.host;
     const found = stored
-      .filter(({ origin }) => origin === 'received')
-      .map((each) => ({ path: store.pathOf(each), bytes: each.bytes, remove: () => store.remove(each) }));
-    for (const name of await listDirectory(store.uploadDir, files)) {
-      const path = join(store.uploadDir, name);
-      if (name.endsWith('.part'))
-        found.push({ path, bytes: await fileBytes(files, path), remove: () => files.remove(path) });
-    }
+      .filter(({ snapshot }) => snapshot.origin === 'received')
+      .map(({ store, snapshot }) => ({
+        path: store.pathOf(snapshot),
+        bytes: snapshot.bytes,
+        remove: () => store.remove(snapshot),
+      }));
+    for (const { uploadDir } of stores)
+      for (const name of await listDirectory(uploadDir, files)) {
+        const path = join(uploadDir, name);
+        if (name.endsWith('.part'))
+          found.push({ path, bytes: await fileBytes(files, path), remove: () => files.remove(path) });
+      }
     const previous = this.firstSeenMs;
     this.firstSeenMs = new Map();
     return found.map((file) => {

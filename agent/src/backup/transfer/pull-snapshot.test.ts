@@ -1,12 +1,9 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { linuxFiles } from '@etcd-agent/platform';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileChunkBytesMax, LinkError } from '@etcd-agent/protocol';
-import { expect, onTestFinished, test } from 'vitest';
-import { beginUpload } from '../../host/file-upload.js';
+import { expect, test } from 'vitest';
 import { Snapshots } from '../snapshots/snapshots.js';
+import { BackupNode } from '../testing/backup-node.js';
 import { pullSnapshot } from './pull-snapshot.js';
 
 const content = randomBytes(3 * fileChunkBytesMax);
@@ -14,19 +11,8 @@ const file = { sha256: createHash('sha256').update(content).digest('hex'), bytes
 const request = { ...file, from: { name: 'n1', address: '127.0.0.1', port: 1, certificateSha256: '' } };
 
 function setUp() {
-  const snapshotsDir = mkdtempSync(join(tmpdir(), 'pull-'));
-  onTestFinished(() => rmSync(snapshotsDir, { recursive: true }));
   const clock = { now: () => new Date(), monotonicMs: () => 0 };
-  const snapshots = new Snapshots({
-    files: linuxFiles,
-    clock,
-    paths: { snapshotsDir },
-    store: { spec: async () => undefined },
-  } as never);
-  // The original also requires etcd's restore tool.
-  snapshots.prepareToReceive = ({ uploadDir }) =>
-    beginUpload(linuxFiles, uploadDir, file, { verb: 'restore', bytes: 0 });
-  return { snapshots, clock };
+  return { snapshots: new Snapshots({ ...new BackupNode().host, clock } as never), clock };
 }
 
 test('a copy from a peer that dies halfway resumes where it stopped', async () => {

@@ -24,12 +24,13 @@ export async function pullSnapshot(
   connect: () => Promise<PeerConnection>,
 ): Promise<PullResult> {
   const { sha256, from } = request;
-  const store = await snapshots.store();
   return snapshots.task.run(`copying a snapshot from ${from.name}`, async () => {
-    if (await store.hasIntact(sha256)) return { kind: 'stored' };
+    const known = await snapshots.finder.find(sha256);
+    if (await known?.store.isIntact(known.snapshot)) return { kind: 'stored' };
+    const { store, received: resumedAt } = await snapshots.receiver.begin(request);
     const part = partialUploadPath(store.uploadDir, sha256);
     const digest = new SnapshotDigest();
-    let received = await snapshots.prepareToReceive(store, request);
+    let received = resumedAt;
     if (received > 0) await readChunks(part, (chunk) => digest.update(chunk));
     const file = await PartialFile.resume(part, received, (block) => {
       digest.update(block);
@@ -45,7 +46,7 @@ export async function pullSnapshot(
       await file.discard();
       throw error;
     }
-    await snapshots.acceptReceived(store, sha256, digest.sum());
+    await snapshots.receiver.accept(store, sha256, digest.sum());
     return { kind: 'stored' };
   });
 }

@@ -109,3 +109,8 @@ export async function deviceOf(files: Files, path: string): Promise<number> {
   if ('dev' in status) return status.dev;
   return path === '/' ? 0 : deviceOf(files, dirname(path));
 }
+
+export async function fileBytes(files: Files, path: string): Promise<number> {
+  const status = await files.stat(path);
+  return status.kind === 'file' ? status.size : 0;
+}

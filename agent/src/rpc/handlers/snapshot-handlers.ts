@@ -1,8 +1,16 @@
 /** RPC handlers for the snapshots stored on this host, and for their upload to S3-compatible storage. */
 
-import { type AgentMethods, Fault, type RpcHandlers } from '@etcd-agent/protocol';
+import { FileError } from '@etcd-agent/platform';
+import {
+  type AgentMethods,
+  Fault,
+  type RpcHandlers,
+  type StoredSnapshot,
+  storedSnapshotsMax,
+} from '@etcd-agent/protocol';
+import { testSnapshotDirectory } from '../../backup/directory/test-directory.js';
 import { refuseDuringOperation } from '../../backup/restore/operation-spec.js';
-import { snapshotMember } from '../../backup/snapshots/snapshot-quarantine.js';
+import type { Snapshots } from '../../backup/snapshots/snapshots.js';
 import { readDiskCapacity } from '../../backup/space/file-systems.js';
 import { pullSnapshot } from '../../backup/transfer/pull-snapshot.js';
 import { uploadWorkerConfig } from '../../backup/uploads/credentials.js';
@@ -24,12 +32,31 @@ export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
   async 'snapshot.list'(_params, { snapshots, schedule }) {
     return {
       ...(await snapshots.list()),
-      snapshots: await schedule.listed(),
+      snapshots: await withWorkingFiles(snapshots, await schedule.listed()),
       schedule: await schedule.view(),
     };
   },
+  async 'snapshot.available'(_params, { snapshots, schedule }) {
+    const capacity = await snapshots.work.capacity();
+    try {
+      return {
+        ...capacity,
+        snapshots: await withWorkingFiles(snapshots, await schedule.listed()),
+        unreadable: null,
+      };
+    } catch (error) {
+      if (!(error instanceof FileError)) throw error;
+      return { ...capacity, snapshots: await withWorkingFiles(snapshots, []), unreadable: error.message };
+    }
+  },
+
+  'snapshot.testDirectory': ({ dir }, { host, snapshotDirectory }) =>
+    testSnapshotDirectory(host, snapshotDirectory, dir),
+
   async 'snapshot.defects'(_params, { snapshots }) {
-    const entries = await (await snapshots.store()).listRestorable();
+    const entries = (
+      await Promise.all((await snapshots.work.all()).map((store) => store.listRestorable()))
+    ).flat();
     return {
       defects: Object.fromEntries(
         entries.flatMap(({ snapshot, mark }) => (mark ? [[snapshot.name, mark]] : [])),
@@ -57,8 +84,7 @@ export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
     snapshots.verifyWith(sha256, (await resolveBinarySelector(host, program)).path),
   'snapshot.ofDatabase': (_params, { snapshots }) => snapshots.copyDatabase(),
   'snapshot.ofOperation': ({ operation }, { snapshots }) => snapshots.snapshotQuarantine(operation),
-  'snapshot.ofWal': (_params, { host, snapshots }) =>
-    snapshots.withTestDirectory('replaying the WAL', (store) => snapshotMember(host, store)),
+  'snapshot.ofWal': (_params, { snapshots }) => snapshots.snapshotMember(),
   async 'snapshot.read'({ sha256, offset }, { snapshots }) {
     const { bytes, attachment } = await snapshots.read(sha256, offset);
     return { bytes, piece: { sha256, offset, data: Buffer.from(attachment).toString('base64') } };
@@ -112,3 +138,11 @@ export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
     return uploader.uploadNow();
   },
 };
+
+async function withWorkingFiles(
+  { finder }: Snapshots,
+  stored: readonly StoredSnapshot[],
+): Promise<StoredSnapshot[]> {
+  const local = (await finder.list('local')).map(({ snapshot }) => snapshot);
+  return [...stored, ...local].slice(-storedSnapshotsMax);
+}

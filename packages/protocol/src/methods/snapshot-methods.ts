@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { defineMethods } from '../rpc/method-table.js';
 import { binaryChunkSchema, bytesReceivedSchema, fileChunkSchema } from '../schemas/chunks.js';
 import { etcdBinarySelectorSchema } from '../schemas/host/etcd-install.js';
-import { sha256Schema } from '../schemas/scalars.js';
+import { pathSchema, sha256Schema } from '../schemas/scalars.js';
 import {
   s3DestinationCheckSchema,
   uploadConfigSchema,
@@ -36,6 +36,25 @@ export const snapshotMethods = defineMethods({
       snapshots: z.array(storedSnapshotSchema).max(storedSnapshotsMax),
       schedule: snapshotScheduleSchema.nullable(),
     }),
+  },
+  /** Like `snapshot.list`, but works without the snapshot directory. Requires agent level 14. */
+  'snapshot.available': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.strictObject({
+      /** The directory with the most space for working files. */
+      directory: z.string(),
+      freeBytes: z.int().min(0),
+      snapshots: z.array(storedSnapshotSchema).max(storedSnapshotsMax),
+      /** The reason why the stored backups are omitted. */
+      unreadable: z.string().nullable(),
+    }),
+  },
+  /** Tests whether a directory can store backups. Requires agent level 14. */
+  'snapshot.testDirectory': {
+    roles: ['coordinator'],
+    params: z.strictObject({ dir: pathSchema }),
+    result: z.strictObject({ isReadableByOthers: z.boolean() }),
   },
   /** Lists the wrong and damaged snapshots, which `snapshot.list` shows as unverified. Older agents lack this method. */
   'snapshot.defects': {

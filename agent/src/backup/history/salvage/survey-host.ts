@@ -29,7 +29,8 @@ import { loggedValues } from '../logged-values.js';
 export interface SurveyJob {
   readonly owner: string;
   readonly history: string;
-  readonly logDir: string;
+  /** Null if the snapshot directory cannot be read. */
+  readonly logDir: string | null;
   /** Members of this history. No other cluster has the same IDs. */
   readonly memberIds: readonly string[];
   readonly withDatabases: boolean;
@@ -148,6 +149,7 @@ function withApplied<Log extends salvage.LogSurvey>(log: Log, applied: SurveyJob
 }
 
 async function surveyArchive({ owner, logDir, history }: SurveyJob): Promise<salvage.SalvageSources['logs']> {
+  if (logDir === null) return [];
   const intact: SegmentName[] = [];
   const damaged = await listDamagedSegments(logDir, history);
   for (const name of await listSegments(logDir, history)) {

@@ -28,7 +28,7 @@ export class PrivateLayout implements DirectoryLayout {
   readonly workDir: string;
 
   constructor(
-    private readonly files: Files,
+    protected readonly files: Files,
     readonly homeDir: string,
     private readonly cluster?: string,
   ) {
