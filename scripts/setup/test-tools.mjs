@@ -1,4 +1,4 @@
-// Tools only the tests need: the real cfssl to compare with, a clock that is wrong, strace, ShellCheck and openssl.
+// Tools only the tests need: the real cfssl to compare with, a clock that is wrong, strace, ShellCheck, bindfs and openssl.
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { run } from './child.mjs';
@@ -12,12 +12,14 @@ const cfsslHome = join(cache, 'cfssl');
 const faketimeHome = join(cache, 'faketime');
 const straceHome = join(cache, 'strace');
 const shellcheckHome = join(cache, 'shellcheck');
+const bindfsHome = join(cache, 'bindfs');
 
 export const optionalTools = [
   { name: 'cfssl', isPresent: hasCfssl, add: addCfssl },
   { name: 'libfaketime', isPresent: hasFaketime, add: addFaketime },
   { name: 'strace', isPresent: hasStrace, add: addStrace },
   { name: 'shellcheck', isPresent: hasShellcheck, add: addShellcheck },
+  { name: 'bindfs', isPresent: hasBindfs, add: addBindfs },
 ];
 
 /** True when `.cache/cfssl/usr/bin/cfssl` and `cfssljson` are there. */
@@ -65,6 +67,17 @@ function hasShellcheck() {
 /** Its libraries are among those that apt needs. @type {typeof addCfssl} */
 async function addShellcheck(packages, suite) {
   moveInto(shellcheckHome, await packages.unpack(suite, ['shellcheck']));
+}
+
+/** @returns {boolean} */
+function hasBindfs() {
+  return existsSync(join(bindfsHome, 'usr', 'bin', 'bindfs'));
+}
+
+/** Tests use it to imitate an SMB share. @type {typeof addCfssl} */
+async function addBindfs(packages, suite) {
+  const needed = new Set(['bindfs', ...(await packages.missing(suite, ['bindfs']))]);
+  moveInto(bindfsHome, await packages.unpack(suite, [...needed]));
 }
 
 /**

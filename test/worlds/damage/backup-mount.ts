@@ -4,17 +4,22 @@ import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestCluster } from '../../support/index.js';
+import { repoRoot } from '../../support/programs.js';
 
 export class BackupMount {
   path = '';
   private fuse: number | undefined;
 
-  private constructor(private readonly holder: ChildProcess) {}
+  private constructor(
+    private readonly holder: ChildProcess,
+    private readonly kind: 'disk' | 'smb',
+  ) {}
 
-  static async create(): Promise<BackupMount> {
+  /** @param kind `smb` imitates the default options: root owns every file, all users can read, and `chown` has no effect */
+  static async create(kind: 'disk' | 'smb' = 'disk'): Promise<BackupMount> {
     const holder = spawn('unshare', ['--mount', '--propagation', 'private', 'sh', '-c', 'echo; read _']);
     await once(holder.stdout, 'data');
-    return new BackupMount(holder);
+    return new BackupMount(holder, kind);
   }
 
   /** Call this before the agents start. */
@@ -23,6 +28,11 @@ export class BackupMount {
     mkdirSync(this.path);
     this.shell('mkdir "$1.disk" && mount -t tmpfs -o size=2g,mode=755 backups "$1.disk"');
     this.mount();
+    this.enter({ dir, nodes });
+  }
+
+  /** Makes each node's current `agentProgram` run in the namespace. */
+  enter({ dir, nodes }: Pick<TestCluster, 'dir' | 'nodes'>): void {
     for (const node of nodes) {
       const wrapper = join(dir, `${node.name}-agent`);
       const command = `nsenter --mount --target ${this.holder.pid} '${process.execPath}' '${node.agentProgram}'`;
@@ -32,7 +42,10 @@ export class BackupMount {
   }
 
   mount(): void {
-    this.shell('mount --bind "$1.disk" "$1"');
+    const home = join(repoRoot, '.cache', 'bindfs');
+    const bindfs = `LD_LIBRARY_PATH=$(find '${home}' -name 'libfuse*.so.*' -printf '%h:') '${home}/usr/bin/bindfs'`;
+    const options = '-u 0 -g 0 -p 0755 --chown-ignore --chgrp-ignore --chmod-ignore --create-as-mounter';
+    this.shell(`${this.kind === 'smb' ? `${bindfs} ${options}` : 'mount --bind'} "$1.disk" "$1"`);
   }
 
   unmount(): void {
@@ -67,7 +80,9 @@ export class BackupMount {
   }
 
   close(): void {
+    this.resume();
+    // bindfs exits once it is unmounted, and would otherwise keep the namespace alive.
+    this.shell('umount --no-canonicalize -i -l "$1" || :');
     this.holder.stdin?.end();
-    if (this.fuse !== undefined) closeSync(this.fuse);
   }
 }

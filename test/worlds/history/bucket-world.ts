@@ -32,8 +32,8 @@ export async function bucketWorld(options?: Parameters<typeof testCluster>[0]) {
   writeFileSync(settings.caFile, front.ca);
   writeFileSync(settings.credentialsFile, credentialsText(s3.credentials.full), { mode: 0o600 });
   writeFileSync(settings.stateCredentialsFile, credentialsText(s3.credentials.admin), { mode: 0o600 });
-  const writeTopology = (continuous: boolean) => {
-    const snapshots = { every: '6h', minFreeBytes: 0, continuous, s3: settings };
+  const writeTopology = (continuous: boolean, dir?: string) => {
+    const snapshots = { every: '6h', minFreeBytes: 0, continuous, dir, s3: settings };
     cluster.writeTopology(`${cluster.topologyText()}snapshots: ${JSON.stringify(snapshots)}\n`);
   };
   return {
@@ -42,9 +42,11 @@ export async function bucketWorld(options?: Parameters<typeof testCluster>[0]) {
     bucket,
     recoveryFile,
     agentKeyId: s3.credentials.full.accessKeyId,
+    /** Changes take effect with the next `writeTopology`. */
+    settings,
     writeTopology,
-    async bootstrap({ continuous }: { continuous: boolean }): Promise<void> {
-      writeTopology(continuous);
+    async bootstrap({ continuous, dir }: { continuous: boolean; dir?: string }): Promise<void> {
+      writeTopology(continuous, dir);
       await cluster.prepare();
       await cluster.must(['backup', 'init', '--recovery-file', recoveryFile]);
       await cluster.must(['bootstrap', '--yes']);

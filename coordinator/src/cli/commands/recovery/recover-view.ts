@@ -71,7 +71,7 @@ export function recoveryPlanText(cluster: string, plan: RecoveryPlan, source: Re
       ? [`warning: ${unreviewedWarning(preview.unreadable)}`]
       : formatReview(preview.reviewed.findings);
   const { candidates, takePart, givenUp } = plan;
-  const { summary, caveats } = gradeRecovery(plan);
+  const { summary, caveats } = gradeRecovery(plan, source);
   const nodes = plan.kind === 'salvage' ? plan.nodes : candidates.map(({ survivor }) => survivor.node);
   const others = nodes.filter((node) => node !== chosenNode(plan));
   return [

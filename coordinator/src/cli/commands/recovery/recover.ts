@@ -59,7 +59,7 @@ export async function recoverHandler(
         nextStep(rerunCommandWithoutDryRun()),
       ],
     };
-    return withGrade(view, gradeRecovery(plan));
+    return withGrade(view, gradeRecovery(plan, source));
   }
   const { id } = outcome.result.operation;
   const grade = await readRecoveryGrade(cluster.state, id);

@@ -114,7 +114,7 @@ async function restoreSnapshot(
     return resumeRerun(context, flags);
   }
   const operation = await describeUnfinishedOperation(cluster.state, record);
-  return withSnapshotArgument(context, cluster, request, async (source) => {
+  return withSnapshotArgument(context, cluster, { ...request, replacesCluster: true }, async (source) => {
     const { name, listing } = source;
     // The nodes already have the snapshot of an interrupted restore, so resuming needs no download.
     if (source.sha256 !== undefined && isRerun(record, operation, name, source.sha256))

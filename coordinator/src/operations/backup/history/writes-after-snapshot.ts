@@ -40,7 +40,10 @@ export async function findWritesAfterSnapshot(
     return uncounted(cluster, error.parts.what);
   }
   if (ranges.length === 0)
-    return uncounted(cluster, `no log ${listing ? 'in the bucket' : 'on a reachable host'} continues it`);
+    return uncounted(
+      cluster,
+      `no readable log ${listing ? 'in the bucket' : 'on a reachable host'} continues it`,
+    );
   const omitted = omittedWrites(revision, ranges);
   if (omitted === undefined) return { lines: [] };
   const { revisions, at, until } = omitted;

@@ -106,13 +106,14 @@ async function testRestoreOn(
   try {
     await progress.phase(`Send ${formatBytes(file.bytes)} to ${name}`, async (report) => {
       const reportProgress = throttleByPercent(percentStep, (percent) => report.note(`${percent}%`));
-      await sendFile(link, 'snapshot', local, (received) => reportProgress(received, file.bytes));
+      const sending = sendFile(link, 'snapshot', local, (received) => reportProgress(received, file.bytes));
+      await followTaskProgress(link, report, sending);
     });
   } finally {
     await local.close();
   }
   try {
-    const { verified } = await verifyStored(link, file, progress);
+    const { verified } = await verifyStored(withBusyRetry(link), file, progress);
     return verified!.content;
   } finally {
     await link.call('snapshot.forget', { sha256: file.sha256 }).catch(ignoreErrors(Fault, LinkError));
@@ -164,7 +165,7 @@ export function verifySnapshotOnNode(cluster: Cluster, node: string, name: strin
         what: `${node} has no snapshot ${name}`,
         next: `${coordinator()} snapshot list`,
       });
-    const verified = await verifyStored(link, found, progress);
+    const verified = await verifyStored(withBusyRetry(link), found, progress);
     const { warnings } = await checkDatabaseOnHost(link, found);
     return { ...verified, warnings };
   });

@@ -27,6 +27,7 @@ import type { ParsedTopology } from '../../../store/topology/read.js';
 import { requireArchitecture } from '../../install-etcd/architecture.js';
 import { checkEtcdFile, storeEtcdFile } from '../../install-etcd/etcd-file.js';
 import { checkNameResolution } from '../../rehearsal/check-names.js';
+import { requireUsableSnapshotDir } from '../../rehearsal/check-snapshot-dir.js';
 import { rehearseTopology } from '../../rehearsal/rehearse.js';
 import { connectedClientNotes, listConnectedClients } from '../../rolling/connected-clients.js';
 import { nodesWithUndeliveredUpdate } from '../../rolling/member-update.js';
@@ -180,8 +181,33 @@ export function applyChange(
         published === undefined ? {} : { generation: published.record.generation, told: published.updated },
     }),
   };
-  const withUploads = withSecret(context, change, uploadSecretHandler, ({ uploads }) => uploads);
+  const withUploads = withSecret(
+    context,
+    withSnapshotDirTest(context, change),
+    uploadSecretHandler,
+    ({ uploads }) => uploads,
+  );
   return withSecret(context, withUploads, webhookSecretHandler, ({ webhook }) => webhook);
+}
+
+/** An unchanged directory is not tested, so that its failure blocks no other change. */
+function withSnapshotDirTest(context: CommandContext, change: ApplyChange): ApplyChange {
+  return {
+    ...change,
+    rehearse(plan, observed) {
+      const { cluster, target, connections } = observed;
+      const dir = target.snapshots?.dir;
+      if (plan.kind !== 'live' || dir === undefined || dir === cluster.topology.snapshots?.dir)
+        return change.rehearse?.(plan, observed);
+      const staying = connections.links.filter(({ nodeAddress }) =>
+        target.nodes.some(({ name }) => name === nodeAddress.name),
+      );
+      return requireUsableSnapshotDir(context, target, staying).then(async (warnings) => [
+        ...warnings,
+        ...((await change.rehearse?.(plan, observed)) ?? []),
+      ]);
+    },
+  };
 }
 
 /** Adds the test of a secret to the rehearsal, and its delivery to the execution. */

@@ -5,6 +5,7 @@ import { describeDefect } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
+import { describeUnreadBackups, findUnreadBackups } from '../../../cluster/agents/available-snapshots.js';
 import { expectedAuth } from '../../../cluster/auth/auth-drift.js';
 import type { KnownAuthSettings } from '../../../cluster/auth/plan/authentication.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
@@ -111,7 +112,8 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
       const origin = await progress.phase('Compare the snapshot with the cluster', () =>
         observeSnapshotOrigin(cluster, record, snapshot, prepared),
       );
-      this.tested = { ...prepared, ...origin };
+      const unread = describeUnreadBackups(await findUnreadBackups(cluster.topology, links));
+      this.tested = { ...prepared, ...origin, warnings: [...origin.warnings, ...unread] };
     }
     const [facts, before] = await Promise.all([observeFacts(), expectedAuth(cluster, record)]);
     if (cluster.topology.etcd.clientCertificates !== undefined)

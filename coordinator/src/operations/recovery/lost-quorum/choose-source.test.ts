@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type FakeCluster, interruption } from '../testing/fake-cluster.js';
+import { gradeRecovery } from './plan/recovery-grade.js';
 import { addArchive, clusterWithoutQuorum, recovery } from './testing/lost-quorum.js';
 
 let fake: FakeCluster;
@@ -21,6 +22,20 @@ describe('with a log archive that has more writes than the survivor', () => {
     fake.nodes[0].fail('salvage.run');
     expect((await choose()).plan).toMatchObject({ best: { base: { owner: 'etcd1' } }, alternatives: [] });
     expect(distributed()).toEqual(['salvage to 120']);
+  });
+
+  it('names the backups that it cannot read, and then does not grade the result as exact', async () => {
+    fake.nodes[2].loseBackupMount();
+    const source = await choose();
+    expect(source.warnings).toContain(
+      'the backups on etcd2 could not be read, and may have newer data: /mnt is not mounted',
+    );
+    const exact = { ...source.plan, grade: { grade: 'exact', caveats: [], lost: [] } } as never;
+    expect(gradeRecovery(exact).grade).toBe('exact');
+    expect(gradeRecovery(exact, source)).toMatchObject({
+      grade: 'noDamageFound',
+      caveats: expect.arrayContaining(['Later writes may exist in the unread backups on etcd2.']),
+    });
   });
 
   it('falls back to the survivor and reports the loss if the salvage fails', async () => {

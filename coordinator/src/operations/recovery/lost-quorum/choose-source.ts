@@ -3,6 +3,7 @@
 import { salvage } from '@etcd-agent/etcd';
 import { historyIdOf } from '@etcd-agent/protocol';
 import { Failure } from '../../../base/failure.js';
+import { describeUnreadBackups, findUnreadBackups } from '../../../cluster/agents/available-snapshots.js';
 import { type HostSurvey, surveyHosts } from '../../backup/salvage/survey-hosts.js';
 import type { RestoreFacts } from '../from-snapshot/plan/plan-restore.js';
 import { findFork } from './find-fork.js';
@@ -33,9 +34,30 @@ export interface RecoverySource {
   readonly survey?: HostSurvey | undefined;
   /** Reasons why data on the hosts is not used. */
   readonly warnings: readonly string[];
+  /** The nodes whose stored backups could not be read. */
+  readonly unreadBackups?: readonly string[];
 }
 
 export async function chooseSource(
+  context: RecoveryContext,
+  disks: RecoveryInputs,
+  facts: RestoreFacts,
+): Promise<RecoverySource> {
+  const [source, unread] = await Promise.all([
+    chooseReadableSource(context, disks, facts),
+    findUnreadBackups(context.cluster.topology, context.connections.links),
+  ]);
+  const others = source.warnings.filter(
+    (warning) => !unread.some(({ node, reason }) => warning === `${node}: ${reason}`),
+  );
+  return {
+    ...source,
+    warnings: [...describeUnreadBackups(unread), ...others],
+    unreadBackups: unread.map(({ node }) => node),
+  };
+}
+
+async function chooseReadableSource(
   context: RecoveryContext,
   disks: RecoveryInputs,
   facts: RestoreFacts,

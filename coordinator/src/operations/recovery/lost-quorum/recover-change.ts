@@ -61,14 +61,14 @@ export function recoverChange(
       return { ...work, shown, disks, facts, source };
     },
     plan: planRecovery,
-    outline(plan, { cluster, record, facts }) {
+    outline(plan, { cluster, record, facts, source }) {
       if (!('takePart' in plan)) return { steps: [], refusal: reasons[plan.kind] };
       const data = plan.kind === 'salvage' ? 'the salvaged data' : `the data on ${chosenNode(plan)}`;
       const question = `${facts.canBump ? '' : stopWatchersWarning}This creates a new cluster from ${data}.`;
       return {
         nodes: plan.takePart,
         steps: describeRecoverySteps(plan),
-        before: { ...beforeOf(record, plan), exact: options.exact },
+        before: { ...beforeOf(record, plan, source), exact: options.exact },
         resume: resumeRecoverCommand,
         confirmation: { question, name: cluster.topology.name },
       };
@@ -86,13 +86,13 @@ function planRecovery({ source: { plan }, shown, disks, facts }: ObservedRecover
   return plan;
 }
 
-function beforeOf({ clusterId, generation }: ClusterRecord, plan: RecoveryPlan) {
+function beforeOf({ clusterId, generation }: ClusterRecord, plan: RecoveryPlan, source: RecoverySource) {
   const survivors = plan.candidates.map(({ survivor: { node, committed, revision } }) => ({
     node,
     committed,
     revision,
   }));
-  const { grade, caveats } = gradeRecovery(plan);
+  const { grade, caveats } = gradeRecovery(plan, source);
   return {
     clusterId,
     generation,

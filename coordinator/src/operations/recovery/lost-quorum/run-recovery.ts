@@ -1,6 +1,7 @@
 /** Hands the data of a recovery to the restore pipeline. The plan is validated again just before any data is moved. */
 
 import { Failure } from '../../../base/failure.js';
+import { listAvailableSnapshots } from '../../../cluster/agents/available-snapshots.js';
 import { runOnAllAgents } from '../../../cluster/link/connect.js';
 import { resumeRecoverCommand } from '../../../cluster/record/unfinished-restore.js';
 import type { SurvivorSnapshot } from '../../../store/state/recovery-files.js';
@@ -83,7 +84,7 @@ async function prepareRestore(
   const { reviewed, content } = prepared;
   if (!isCurrent) for (const line of formatReview(reviewed.findings)) terminal.show(line);
   await audited.step("record the survivors' snapshots", async () => {
-    await recordRecoveryGrade(cluster.state, audited.id, gradeRecovery(plan));
+    await recordRecoveryGrade(cluster.state, audited.id, gradeRecovery(plan, context.source));
     const saved = await saveEverySurvivor(context, plan, prepared);
     if (saved.length > 0) await recordSurvivorSnapshots(cluster.state, audited.id, saved);
   });
@@ -111,8 +112,9 @@ async function saveEverySurvivor(
     const { node } = survivor;
     if (saved.some((each) => each.node === node)) continue;
     try {
-      const [store] = await runOnAllAgents(linksForNodes(context.connections, [node]), (link) =>
-        link.call('snapshot.list', {}),
+      const [store] = await runOnAllAgents(
+        linksForNodes(context.connections, [node]),
+        listAvailableSnapshots,
       );
       // The restored data needs as much space again.
       if ((store?.freeBytes ?? 0) < 2 * chosen.original.bytes + restoreReserveBytes)

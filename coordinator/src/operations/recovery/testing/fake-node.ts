@@ -73,6 +73,17 @@ export class FakeNode {
     return { ...fakeLink(this.nodeAddress, {}, this.spec?.generation), call: call as NodeLink['call'] };
   }
 
+  /** Leaves only the working files readable. */
+  loseBackupMount(): void {
+    const unreadable = '/mnt is not mounted';
+    this.fail('snapshot.list', new Fault('failed', unreadable));
+    this.handlers['snapshot.available'] = () => ({
+      freeBytes: this.freeBytes,
+      unreadable,
+      snapshots: [...this.snapshots.values()].filter(({ origin }) => origin === 'received'),
+    });
+  }
+
   get snapshotContents(): string[] {
     return [...this.snapshots.values()].map(({ content }) => String(content));
   }

@@ -11,6 +11,7 @@ import { runPreflight } from '../../../cluster/preflight/run.js';
 import { readUploadConfig } from '../../../cluster/secrets/configure-uploads.js';
 import { readWebhookConfig, webhookSecret } from '../../../cluster/secrets/configure-webhook.js';
 import { checkBackupDestination } from '../../rehearsal/check-destination.js';
+import { checkSnapshotDir, snapshotDirWarnings } from '../../rehearsal/check-snapshot-dir.js';
 import { refuseHarmfulSettings, rehearseTopology } from '../../rehearsal/rehearse.js';
 import type { BootstrapObservation } from './observe-and-plan.js';
 import { desiredNodes, hasMemberData, isEtcdServiceActive } from './plan/bootstrap-facts.js';
@@ -19,6 +20,7 @@ import type { BootstrapStep } from './plan/plan.js';
 export class BootstrapChecks {
   private readonly rehearsed = new Set<string>();
   private readonly uploaders = new Set<string>();
+  private readonly snapshotDirTesters = new Set<string>();
 
   constructor(private readonly context: CommandContext) {}
 
@@ -35,9 +37,22 @@ export class BootstrapChecks {
     return [...(await this.destination(observed)), ...(await this.rehearse(observed, unready))];
   }
 
-  /** Checks the webhook and the S3 destination, and returns any warnings. */
+  /** Checks the webhook, the S3 destination and the snapshot directory, and returns any warnings. */
   async destination(observed: BootstrapObservation): Promise<string[]> {
-    return [...(await this.webhook(observed)), ...(await this.bucket(observed))];
+    return [
+      ...(await this.webhook(observed)),
+      ...(await this.bucket(observed)),
+      ...(await this.snapshotDir(observed)),
+    ];
+  }
+
+  /** Tests each new node once. A failure is a warning, because a member can serve without backups. */
+  private async snapshotDir({ cluster, links }: BootstrapObservation): Promise<string[]> {
+    const untested = links.all.filter(
+      ({ nodeAddress, hello }) => hello.generation === 0 && !this.snapshotDirTesters.has(nodeAddress.name),
+    );
+    for (const { nodeAddress } of untested) this.snapshotDirTesters.add(nodeAddress.name);
+    return snapshotDirWarnings(await checkSnapshotDir(cluster.topology, untested));
   }
 
   /** An unusable file stops a new cluster, but not a rebuild or a change to a running cluster. */

@@ -36,6 +36,7 @@ import {
   type InstallDecision,
   needsEtcdInstall,
 } from '../../install-etcd/plan/plan-install.js';
+import { checkSnapshotDir } from '../../rehearsal/check-snapshot-dir.js';
 import { agentFindings, healingFindings } from './agent-findings.js';
 import { checkDiskCapacity } from './disk-capacity.js';
 
@@ -73,6 +74,13 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
     const decisions = await decide(state, links, topology.etcd.install);
     const { responded: configs } = await queryAgents(usable, checkAgentConfig);
     const { responded: disks } = await queryAgents(usable, (link) => checkDiskCapacity(link, topology));
+    const ready = reports
+      .filter(({ facts }) => facts.snapshots?.kind === 'ready')
+      .map(({ nodeAddress }) => nodeAddress.name);
+    const storage = await checkSnapshotDir(
+      topology,
+      links.filter(({ nodeAddress }) => ready.includes(nodeAddress.name)),
+    );
     const { reports: agents } = diagnosis.facts.agents;
     const isOnNode = ({ node }: CertificateView) => agents.some((agent) => agent.node === node);
     const expiries = [
@@ -89,7 +97,7 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
         reports,
         record,
         new Map(decisions.filter(needsEtcdInstall).map((each) => [each.node, describeInstallDecision(each)])),
-      ),
+      ).map((each) => storage.find(({ node, check }) => node === each.node && check === each.check) ?? each),
       ...reports.flatMap((report) => checkLeaseRevocation(report, nodeAddresses.length)),
       ...disks.flatMap(({ value }) => value),
       ...(await queryDependentUnits(links)).flatMap(checkDependentUnits),

@@ -1,9 +1,14 @@
 /** Lists the snapshots that the agents store. Needs neither etcd nor quorum. */
 
-import { clusterFromSnapshotName } from '@etcd-agent/protocol';
+import { ignoreErrors } from '@etcd-agent/platform';
+import { clusterFromSnapshotName, Fault, LinkError } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
+import {
+  listAvailableSnapshots,
+  type UnreadBackups,
+} from '../../../../cluster/agents/available-snapshots.js';
 import {
   exitCodeForResponses,
   type FailedAgent,
@@ -34,6 +39,8 @@ export interface AgentSnapshots {
   /** The agents that could not be queried, excluding those on removed nodes. */
   readonly unreachable: readonly FailedAgent[];
   readonly anyResponded: boolean;
+  /** The `unreachable` agents that responded, but cannot read their snapshot directory. */
+  readonly unread?: readonly UnreadBackups[];
 }
 
 /** Passes the agents' snapshots to `use`, and closes the connections afterward. */
@@ -47,13 +54,32 @@ export async function withAgentSnapshots<T>(
       ignoreRemovedNodeFailures(connections, record),
       snapshotsOn,
     );
-    const snapshots = mergeSnapshotsNewestFirst(responded.map(({ value }) => value));
-    return use({ snapshots, unreachable, anyResponded: responded.length > 0 });
+    const lists = responded.map(({ value }) => value);
+    const unread: UnreadBackups[] = [];
+    for (const link of connections.links) {
+      const node = link.nodeAddress.name;
+      if (!unreachable.some(({ nodeAddress }) => nodeAddress.name === node)) continue;
+      const available = await listAvailableSnapshots(link).catch(ignoreErrors(Fault, LinkError));
+      if (!available?.unreadable) continue;
+      unread.push({ node, reason: available.unreadable });
+      // A refused recovery may have named one of its working files.
+      lists.push(
+        withAges(
+          link,
+          available.snapshots.map((each) => ({ ...each, defect: null })),
+        ),
+      );
+    }
+    const snapshots = mergeSnapshotsNewestFirst(lists);
+    return use({ snapshots, unreachable, unread, anyResponded: responded.length > 0 });
   });
 }
 
 async function snapshotsOn(link: NodeLink): Promise<AgentSnapshot[]> {
-  const { snapshots } = await listMarkedSnapshots(link);
+  return withAges(link, (await listMarkedSnapshots(link)).snapshots);
+}
+
+function withAges(link: NodeLink, snapshots: readonly MarkedSnapshot[]): AgentSnapshot[] {
   const nowMs = Date.now() + link.clock.offsetMs;
   return snapshots.map((snapshot) => ({ ...snapshot, link, ageMs: nowMs - Date.parse(snapshot.at) }));
 }

@@ -6,6 +6,7 @@ import { coordinator, rerunCommandWithArgument } from '../../../../base/advice/s
 import type { Terminal } from '../../../../base/context.js';
 import { ageText } from '../../../../base/durations.js';
 import { Failure } from '../../../../base/failure.js';
+import { describeUnreadBackups } from '../../../../cluster/agents/available-snapshots.js';
 import { toNodeFailure } from '../../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../../cluster/link/dial-node.js';
 import { snapshotChunks } from '../../../../cluster/link/fetch-file.js';
@@ -19,13 +20,13 @@ import {
 } from './agent-snapshots.js';
 import type { LocatedSnapshot } from './located-snapshot.js';
 import { predatesRestoreText } from './plan/remote-snapshot.js';
-import type { AgentSnapshotRef } from './plan/snapshot-argument.js';
+import type { AgentSnapshotRef, SnapshotRequest } from './plan/snapshot-argument.js';
 
 export async function locateSnapshotOnAgent(
   terminal: Terminal,
   cluster: Cluster,
   found: AgentSnapshots,
-  { node, name }: AgentSnapshotRef,
+  { node, name, replacesCluster }: AgentSnapshotRef & Pick<SnapshotRequest, 'replacesCluster'>,
 ): Promise<LocatedSnapshot> {
   const snapshot =
     name === 'latest'
@@ -46,7 +47,9 @@ export async function locateSnapshotOnAgent(
   const defect =
     snapshot.origin === 'scheduled' ? (await checkDatabaseOnHost(link, snapshot)).defect : undefined;
   if (name === 'latest') {
-    terminal.show(`latest is ${stored}, taken ${ageText(ageMs)} ago`);
+    const unread = describeUnreadBackups(found.unread ?? []);
+    const choice = `${unread.length === 0 ? 'latest' : 'the newest readable snapshot'} is ${stored}, taken ${ageText(ageMs)} ago`;
+    terminal.show(choice);
     if (cluster.topology.snapshots?.s3 !== undefined)
       terminal.show('latest covers only the agents; the newest snapshot in the bucket is s3:latest');
     for (const why of unreachable) terminal.show(`warning: a newer snapshot may exist: ${why}`);
@@ -57,6 +60,13 @@ export async function locateSnapshotOnAgent(
         exit: 'refused',
         what: `${stored} ${predatesRestoreText}`,
         ...refusalAdvice.latestPredatesRestore({ command: rerunCommandWithArgument('latest', stored) }),
+      });
+    if (replacesCluster && unread.length > 0)
+      throw new Failure({
+        exit: 'refused',
+        what: 'cannot determine the latest snapshot',
+        where: unread,
+        next: `repair that storage, then ${rerunAdvice}\n${rerunCommandWithArgument('latest', stored)}   # uses the newest readable snapshot instead`,
       });
   }
   if (defect?.kind === 'altered')

@@ -15,3 +15,21 @@ it("a local file named latest takes precedence over the hosts' snapshots", async
   await cluster.state.write('data', 'latest');
   expect(await find()).toBe(resolve('latest'));
 });
+
+it("a restore refuses latest while a node's backups are unreadable, but accepts a name", async () => {
+  const { context, cluster, nodes } = await FakeCluster.create();
+  const older = `${cluster.topology.name}-20250101T000000Z-rev1.snapshot.db`;
+  nodes[0].store('older', { name: older, origin: 'scheduled', verified: {} as never });
+  const workingFile = `etcd1:${nodes[1].store('copied').name}`;
+  nodes[1].loseBackupMount();
+  const find = (argument: string, replacesCluster = true) =>
+    withSnapshotArgument(context, cluster, { argument, replacesCluster }, async ({ name }) => name);
+  await expect(find('latest')).rejects.toMatchObject({
+    parts: { exit: 'refused', where: [expect.stringContaining('the backups on etcd1 could not be read')] },
+  });
+  expect([await find(older), await find('latest', false), await find(workingFile)]).toEqual([
+    `etcd0:${older}`,
+    `etcd0:${older}`,
+    workingFile,
+  ]);
+});

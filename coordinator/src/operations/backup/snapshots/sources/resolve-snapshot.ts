@@ -45,7 +45,7 @@ export async function withSnapshotArgument<T>(
   const parsed = exists ? ({ kind: 'file' } as const) : parseSnapshotArgument(argument, nodes);
   if (parsed.kind === 'agent')
     return withAgentSnapshots(cluster, async (found) =>
-      useLocated(await locateSnapshotOnAgent(context.terminal, cluster, found, parsed)),
+      useLocated(await locateSnapshotOnAgent(context.terminal, cluster, found, { ...request, ...parsed })),
     );
   if (parsed.kind === 'bucket')
     return useLocated(await locateSnapshotInBucket(context, cluster, request, parsed.name));

@@ -71,7 +71,7 @@ it.each<[string, ReaddressFacts]>([
   ['too few voters', facts([reachableNode(0, 3, 'wiped'), stopped(1), unreachableNode(2)])],
   ['cannot be restarted', facts(intact, 1_000)],
   [
-    'in each snapshot directory',
+    'for working files on each node',
     { ...facts(intact), snapshotDirs: [{ node: 'etcd2', directory: '/backup', freeBytes: 1_000 }] },
   ],
   ['other settings', { ...facts(intact), changes: [{ path: 'etcd.snapshotCount', before: 1, after: 2 }] }],
@@ -105,6 +105,6 @@ it('a snapshot directory needs space for the database in addition to the reserve
       installed,
       snapshotDirs: [{ node: 'etcd2', directory: '/backup', freeBytes }],
     });
-  expect(() => plan(restoreReserveBytes)).toThrow('in each snapshot directory');
+  expect(() => plan(restoreReserveBytes)).toThrow('for working files on each node');
   expect(plan(2 ** 40).nodes).toHaveLength(3);
 });

@@ -118,7 +118,7 @@ export function planReaddress({
   const full = snapshotDirs.filter(({ freeBytes }) => freeBytes < neededBytes);
   if (full.length > 0)
     throw refusal(
-      `the address change needs ${formatBytes(neededBytes)} in each snapshot directory`,
+      `the address change needs ${formatBytes(neededBytes)} for working files on each node`,
       full.map(
         ({ node, directory, freeBytes }) => `${node} has ${formatBytes(freeBytes)} free in ${directory}`,
       ),

@@ -125,7 +125,7 @@ export function describeDataLoss({
 
 function keptSentence(node: string, { kept, coversAllWals }: DataLossEstimate): string {
   if (coversAllWals)
-    return `Every voter's WAL is readable, and none ends later than the one on ${node}, so there is no sign of lost writes.`;
+    return `Every voter's WAL is readable, and none ends later than the one on ${node}, so the WALs show no sign of lost writes.`;
   return 'before' in kept
     ? `All writes acknowledged before ${kept.before} (${node}'s clock) are kept. An unknown number of later writes may be lost.`
     : `The recovery point is unknown: ${kept.notKnown}. Any acknowledged write may be lost.`;

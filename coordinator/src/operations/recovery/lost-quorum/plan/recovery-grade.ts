@@ -5,13 +5,21 @@ import type { RecoveryGrade } from '../../../../store/state/recovery-files.js';
 import { describeDataLoss } from './data-loss.js';
 import type { QuorumRecoveryPlan, RecoveryPlan } from './plan-recover.js';
 
-export function gradeRecovery(plan: RecoveryPlan): RecoveryGrade {
+export function gradeRecovery(
+  plan: RecoveryPlan,
+  { unreadBackups = [] }: { readonly unreadBackups?: readonly string[] } = {},
+): RecoveryGrade {
+  const hasUnread = unreadBackups.length > 0;
   const { grade, summary, caveats, lost } = plan.kind === 'salvage' ? plan.grade : gradeSurvivor(plan);
   return {
     source: plan.kind === 'salvage' ? 'salvage' : 'survivor',
-    grade,
+    // `exact` also promises that nothing shows later writes.
+    grade: hasUnread && grade === 'exact' ? 'noDamageFound' : grade,
     summary,
-    caveats: [...caveats],
+    caveats: [
+      ...caveats,
+      ...(hasUnread ? [`Later writes may exist in the unread backups on ${unreadBackups.join(', ')}.`] : []),
+    ],
     lost: lost.map(({ unit, first, last }) => ({
       unit,
       first: String(first),

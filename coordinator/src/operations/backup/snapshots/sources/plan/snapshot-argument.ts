@@ -6,6 +6,8 @@ export interface SnapshotRequest {
   readonly argument: string;
   readonly recoveryFile?: string | undefined;
   readonly credentialsFile?: string | undefined;
+  /** Refuses `latest` if a newer snapshot may be in a directory that cannot be read. */
+  readonly replacesCluster?: boolean;
 }
 
 export interface AgentSnapshotRef {

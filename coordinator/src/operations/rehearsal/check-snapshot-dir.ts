@@ -1,0 +1,66 @@
+/** Tests `snapshots.dir` from the agents. */
+
+import { ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { rerunAdvice } from '../../base/advice/retry.js';
+import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import { queryAgents } from '../../cluster/agents/query-agents.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { type PreflightFinding, preflightFinding } from '../../cluster/preflight/findings.js';
+import type { Topology } from '../../store/topology/read.js';
+
+const testMsMax = 30_000;
+
+/** Returns the problems. An agent that is too old to run the test reports none. */
+export async function checkSnapshotDir(
+  { snapshots }: Pick<Topology, 'snapshots'>,
+  links: readonly NodeLink[],
+): Promise<PreflightFinding[]> {
+  const dir = snapshots?.dir;
+  if (dir === undefined) return [];
+  const { responded, unreachable } = await queryAgents({ links, failures: [] }, (link) =>
+    ignoreUnknownMethod(link.call('snapshot.testDirectory', { dir }, testMsMax)),
+  );
+  const failures = unreachable.map(({ nodeAddress, failure: { parts } }) =>
+    preflightFinding(
+      nodeAddress,
+      'snapshots',
+      'fail',
+      parts.what.replace(`${nodeAddress.name}: `, ''),
+      parts,
+    ),
+  );
+  const exposed = responded
+    .filter(({ value }) => value?.isReadableByOthers)
+    .map(({ nodeAddress }) =>
+      preflightFinding(nodeAddress, 'snapshots', 'warn', `other users can read the backups in ${dir}`, {
+        next: 'restrict the mount to root; for SMB, add the options file_mode=0600,dir_mode=0700',
+      }),
+    );
+  return [...failures, ...exposed];
+}
+
+/** Returns warnings, or throws Failure if a node could not store backups. */
+export async function requireUsableSnapshotDir(
+  { progress }: Pick<CommandContext, 'progress'>,
+  topology: Pick<Topology, 'snapshots'>,
+  links: readonly NodeLink[],
+): Promise<string[]> {
+  return progress.phase('Test the snapshot directory', async () => {
+    const findings = await checkSnapshotDir(topology, links);
+    const failed = findings.filter(({ result }) => result === 'fail');
+    if (failed.length === 0) return snapshotDirWarnings(findings);
+    throw new Failure({
+      exit: 'refused',
+      what: 'the new snapshots.dir cannot store backups',
+      where: failed.map(({ node, message }) => `${node}: ${message}`),
+      next: [...new Set(failed.flatMap(({ next }) => next ?? [])), `then ${rerunAdvice}`].join('\n'),
+    });
+  });
+}
+
+export function snapshotDirWarnings(findings: readonly PreflightFinding[]): string[] {
+  return findings.map(
+    ({ node, message, next }) => `warning: ${node}: ${[message, next].filter(Boolean).join('; ')}`,
+  );
+}

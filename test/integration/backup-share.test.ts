@@ -1,0 +1,196 @@
+/** Backups on an imitation of an SMB share, and restores while that share has failed. The tests run in order. */
+import { chmodSync, existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { expectExit } from '../support/expectations.js';
+import { interruptAt } from '../support/interruption.js';
+import { programPaths } from '../support/programs.js';
+import { hasRelease, releasedPrograms } from '../support/releases.js';
+import { clusterForTest, type TestCluster } from '../support/test-cluster.js';
+import { waitFor } from '../support/wait.js';
+import { needs } from '../tools/needs.js';
+import { BackupMount } from '../worlds/damage/backup-mount.js';
+import {
+  putKey,
+  valuesWithPrefix,
+  waitForRecoveryWindows,
+  waitForTestReplays,
+  waitMs,
+} from '../worlds/history/archived-cluster.js';
+import { type BucketWorld, bucketWorld } from '../worlds/history/bucket-world.js';
+import { eventLines, latestEventSequence } from '../worlds/loopback/agent-record.js';
+import { wipeDataDir } from '../worlds/loopback/faults.js';
+
+const confirmed = ['--yes', '--confirm', 'test'];
+const canMount = needs('root') && existsSync('/dev/fuse');
+let world: BucketWorld;
+let cluster: TestCluster;
+let mount: BackupMount;
+let dir: string;
+let file: string;
+
+async function run(code: number, ...args: string[]) {
+  const outcome = await cluster.coordinator(args, { timeoutMs: waitMs });
+  expectExit(outcome, code);
+  return outcome.stdout + outcome.stderr;
+}
+
+async function expectRestored(value: string, ...args: string[]) {
+  const output = await run(0, ...args, ...confirmed);
+  expect(await valuesWithPrefix(cluster, '/key')).toEqual([value]);
+  return output;
+}
+
+function applyDirectory(code: number, directory: string, continuous = true) {
+  world.writeTopology(continuous, directory);
+  return run(code, 'apply', '-f', cluster.topologyFile, '--yes');
+}
+
+async function loseQuorum() {
+  const lost = cluster.nodes.slice(1);
+  await Promise.all(lost.map((node) => node.terminateAgent()));
+  for (const node of lost) await wipeDataDir(node, 'killed');
+  await Promise.all(lost.map((node) => node.startAgent()));
+  const isLost = async () => (await cluster.coordinator(['recover', '--dry-run'])).code === 0;
+  await waitFor('the loss of quorum', isLost, waitMs, 1_000);
+}
+
+const failures = [
+  {
+    name: 'read-only',
+    isReadable: true,
+    begin: () => mount.shell('mount --bind -o ro "$1" "$1"'),
+    end: () => mount.unmount(),
+  },
+  { name: 'absent', isReadable: false, begin: () => mount.unmount(), end: () => mount.mount() },
+  { name: 'hung', isReadable: false, begin: () => mount.hang(), end: () => mount.resume() },
+  {
+    name: 'full',
+    isReadable: true,
+    begin: () => mount.shell('mount -o remount,size=64m "$1.disk"; cat /dev/zero >"$1.disk/filler" || :'),
+    end: () => mount.shell('mount -o remount,size=2g "$1.disk"'),
+  },
+];
+
+describe.runIf(canMount && needs('s3'))('an SMB share', { timeout: 600_000 }, () => {
+  let base: string;
+  let revision: number;
+
+  beforeAll(async () => {
+    mount = await BackupMount.create('smb');
+    world = await bucketWorld({ version: '3.5.30' });
+    cluster = world.cluster;
+    world.settings.keep = 50;
+    mount.attach(cluster);
+    for (const path of [cluster.dir, ...cluster.nodes.map((node) => node.dir)]) chmodSync(path, 0o755);
+    for (const node of cluster.nodes) {
+      node.configure({ etcdUser: 'nobody' });
+      node.timers += ',diskSampleMs=1000';
+    }
+    dir = join(mount.path, 'etcd');
+    file = join(cluster.dir, 'saved.db');
+    await world.bootstrap({ continuous: true, dir });
+    return () => {
+      mount.close();
+      return world.close();
+    };
+  });
+
+  test('stores verified snapshots, and check warns that other users can read them', async () => {
+    await waitForTestReplays(cluster);
+    expect(await run(0, 'check')).toContain(`other users can read the backups in ${dir}`);
+  });
+
+  test('snapshot verify waits for a running snapshot', async () => {
+    const windows = await waitForRecoveryWindows(cluster);
+    const marks = cluster.nodes.map(latestEventSequence);
+    const upload = run(0, 'snapshot', 'upload');
+    const findBusy = () =>
+      cluster.nodes.find((node, at) => eventLines(node, marks[at]).join().includes('take a snapshot'));
+    const { name } = await waitFor('a snapshot to start', findBusy, waitMs, 20);
+    const { snapshot } = windows.find(({ where }) => where === name)!;
+    const verify = () => run(0, 'snapshot', 'verify', `${name}:${snapshot}`);
+    await Promise.all([verify(), verify(), upload]);
+  });
+
+  test('restore --until leaves no working file on the share', async () => {
+    await world.waitForBase();
+    revision = await world.putAndUpload('saved');
+    await run(0, 'snapshot', 'save', file);
+    const windows = await waitForRecoveryWindows(cluster, await putKey(cluster, '/key', 'later'));
+    base = windows.find(({ where }) => where === 's3')!.snapshot;
+    await expectRestored('saved', 'restore', '--until', String(revision));
+    expect(mount.shell('find "$1"')).not.toMatch(/received|replayed|trial/);
+    await waitForRecoveryWindows(cluster);
+  });
+
+  test('apply rejects a new directory that is read-only, and names the operation', async () => {
+    mount.shell('mkdir "$1.ro" && mount -t tmpfs -o ro none "$1.ro"');
+    expect(await applyDirectory(6, `${mount.path}.ro/etcd`)).toMatch(
+      /etcd0: cannot create a directory in .*read-only/i,
+    );
+  });
+
+  test.for(failures)(
+    'is $name: restore FILE, its undo, a restore from S3 and recover work',
+    async ({ name, isReadable, begin, end }) => {
+      await putKey(cluster, '/key', name);
+      begin();
+      onTestFinished(() => void end());
+      const plans = [await expectRestored('saved', 'restore', file)];
+      await expectRestored(name, 'restore', 'undo');
+      await expectRestored(
+        'saved',
+        'restore',
+        `s3:${base}`,
+        '--until',
+        String(revision),
+        '--recovery-file',
+        world.recoveryFile,
+      );
+      await putKey(cluster, '/key', 'newest');
+      await loseQuorum();
+      plans.push(await expectRestored('newest', 'recover'));
+      for (const plan of plans)
+        expect(plan.includes('the backups on etcd0, etcd1, etcd2 could not be read'), plan).toBe(!isReadable);
+      expect(readdirSync(mount.path)).toEqual([]);
+    },
+  );
+
+  test('is absent: apply changes another setting', async () => {
+    mount.unmount();
+    expect(await applyDirectory(0, dir, false)).not.toContain('Test the snapshot directory');
+  });
+});
+
+test.runIf(canMount && hasRelease('1c4d302b'))(
+  'a restore that 0.3.0 began on a share is resumed and undone',
+  { timeout: 400_000 },
+  async (context) => {
+    cluster = await clusterForTest(context, { nodes: 2, version: '3.5.30' });
+    const share = await BackupMount.create('smb');
+    onTestFinished(() => share.close());
+    const { agent } = await releasedPrograms('1c4d302b');
+    for (const node of cluster.nodes) node.agentProgram = agent;
+    share.attach(cluster);
+    cluster.writeTopology(
+      `${cluster.topologyText()}snapshots: { every: 6h, minFreeBytes: 0, dir: ${share.path} }\n`,
+    );
+    await cluster.prepare();
+    await run(0, 'bootstrap', '--yes');
+    const saved = join(cluster.dir, 'saved.db');
+    await putKey(cluster, '/key', 'saved');
+    await run(0, 'snapshot', 'save', saved);
+    await putKey(cluster, '/key', 'later');
+    await interruptAt(cluster, ['restore', saved, ...confirmed], 'Pause the agents', 'SIGKILL');
+    expect(share.shell('ls "$1"')).toContain('received-');
+
+    await Promise.all(cluster.nodes.map((node) => node.terminateAgent()));
+    for (const node of cluster.nodes) node.agentProgram = programPaths.agent;
+    share.enter(cluster);
+    await cluster.startAgents();
+    await run(0, 'restore', '--resume');
+    expect(await valuesWithPrefix(cluster, '/key')).toEqual(['saved']);
+    await expectRestored('later', 'restore', 'undo');
+  },
+);
