@@ -86,7 +86,12 @@ async function measure(lab: Lab): Promise<void> {
       await lab.onAll(useAgent);
       await waitUntilServing(world);
       // An etcd that the plain unit started has no verification, which would slow down its next start.
-      await lab.onAll((host) => host.must('systemctl', 'restart', 'etcd'));
+      for (const host of lab.hosts) {
+        // The agent may refuse data that plain etcd has recreated, and then replaces the member.
+        const { code } = await host.run('systemctl', 'restart', 'etcd');
+        if (code !== 0) process.stderr.write((await host.run('journalctl', '-u', 'etcd', '-n', '10')).stdout);
+        await waitUntilServing(world);
+      }
       rows.push({ name, title: event.title, agent, plain });
     }
     report(rows);
