@@ -155,7 +155,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/archive-lag.test.ts': 40,
   'test/integration/authentication.test.ts': 40,
   'test/integration/backup-mount.test.ts': 150,
-  'test/integration/backup-share.test.ts': 400,
+  'test/integration/backup-share.test.ts': 240,
   'test/integration/bootstrap-reset.test.ts': 70,
   'test/integration/bootstrap-safety.test.ts': 60,
   'test/integration/bootstrap-state.test.ts': 30,

@@ -109,7 +109,7 @@ describe.runIf(canMount && needs('s3'))('an SMB share', { timeout: 600_000 }, ()
       cluster.nodes.find((node, at) => eventLines(node, marks[at]).join().includes('take a snapshot'));
     const { name } = await waitFor('a snapshot to start', findBusy, waitMs, 20);
     const { snapshot } = windows.find(({ where }) => where === name)!;
-    const verify = () => run(0, 'snapshot', 'verify', `${name}:${snapshot}`);
+    const verify = () => run(0, 'snapshot', 'verify', snapshot);
     await Promise.all([verify(), verify(), upload]);
   });
 
@@ -142,7 +142,7 @@ describe.runIf(canMount && needs('s3'))('an SMB share', { timeout: 600_000 }, ()
       await expectRestored(
         'saved',
         'restore',
-        `s3:${base}`,
+        base,
         '--until',
         String(revision),
         '--recovery-file',

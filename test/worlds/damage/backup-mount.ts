@@ -27,6 +27,7 @@ export class BackupMount {
     this.path = join(dir, 'mnt');
     mkdirSync(this.path);
     this.shell('mkdir "$1.disk" && mount -t tmpfs -o size=2g,mode=755 backups "$1.disk"');
+    if (this.kind === 'smb') this.startShare();
     this.mount();
     this.enter({ dir, nodes });
   }
@@ -42,10 +43,14 @@ export class BackupMount {
   }
 
   mount(): void {
+    this.shell(`mount --bind "$1.${this.kind}" "$1"`);
+  }
+
+  private startShare(): void {
     const home = join(repoRoot, '.cache', 'bindfs');
     const bindfs = `LD_LIBRARY_PATH=$(find '${home}' -name 'libfuse*.so.*' -printf '%h:') '${home}/usr/bin/bindfs'`;
     const options = '-u 0 -g 0 -p 0755 --chown-ignore --chgrp-ignore --chmod-ignore --create-as-mounter';
-    this.shell(`${this.kind === 'smb' ? `${bindfs} ${options}` : 'mount --bind'} "$1.disk" "$1"`);
+    this.shell(`mkdir "$1.smb" && ${bindfs} ${options} "$1.disk" "$1.smb"`);
   }
 
   unmount(): void {
@@ -82,7 +87,7 @@ export class BackupMount {
   close(): void {
     this.resume();
     // bindfs exits once it is unmounted, and would otherwise keep the namespace alive.
-    this.shell('umount --no-canonicalize -i -l "$1" || :');
+    this.shell('umount --no-canonicalize -i -l "$1" "$1.smb" || :');
     this.holder.stdin?.end();
   }
 }

@@ -79,6 +79,12 @@ export class DirectoryGate implements FileGate {
     }
   }
 
+  async recheck(path: string): Promise<void> {
+    // A running probe may have seen the previous state.
+    await this.find(path)?.probing;
+    await this.refresh(path);
+  }
+
   call<T>(path: string, action: () => Promise<T>): Promise<T> {
     const directory = this.find(path);
     if (directory === undefined) return action();

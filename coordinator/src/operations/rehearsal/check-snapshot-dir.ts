@@ -1,6 +1,6 @@
 /** Tests `snapshots.dir` from the agents. */
 
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { Fault, ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../base/advice/retry.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
@@ -21,12 +21,12 @@ export async function checkSnapshotDir(
   const { responded, unreachable } = await queryAgents({ links, failures: [] }, (link) =>
     ignoreUnknownMethod(link.call('snapshot.testDirectory', { dir }, testMsMax)),
   );
-  const failures = unreachable.map(({ nodeAddress, failure: { parts } }) =>
+  const failures = unreachable.map(({ nodeAddress, failure: { parts, cause } }) =>
     preflightFinding(
       nodeAddress,
       'snapshots',
       'fail',
-      parts.what.replace(`${nodeAddress.name}: `, ''),
+      cause instanceof Fault ? cause.message : parts.what,
       parts,
     ),
   );

@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
-import { statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { FileError, linuxFiles } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
 import { FakeNode, otherBootstrapId, readFile, writeFile } from '../../../member/testing/fake-node.js';
+import { BackupNode } from '../../testing/backup-node.js';
 import {
   ensureDirectory,
   listDirectory,
@@ -57,4 +58,12 @@ test('a new directory and its missing parent are private', async () => {
   const { root } = new FakeNode();
   await ensureDirectory(join(root, 'log/history'), linuxFiles);
   for (const name of ['log', 'log/history']) expect(statSync(join(root, name)).mode & 0o777).toBe(0o700);
+});
+
+test("the worker does not recreate a node's directory, whose mount may have disappeared", async () => {
+  const { directory, files } = new BackupNode();
+  await expect(ensureDirectory(join(directory, 'etcd', '.etcd-agent-n0-1', 'log'), files)).rejects.toThrow(
+    'disappeared',
+  );
+  expect(readdirSync(directory)).toEqual([]);
 });

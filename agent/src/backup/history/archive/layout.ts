@@ -6,7 +6,7 @@
  *     SNAPSHOTS/log/HISTORY/SEGMENT.damaged                 a damaged segment, which leaves a gap
  *     SNAPSHOTS/log/HISTORY/bases/INDEX-REVISION-SHA256     an empty file that gives a snapshot's position in the log
  */
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import {
   decodeRevisionSamples,
   decodeSegment,
@@ -129,6 +129,9 @@ function readFileBytes(path: string, files: Files): Promise<Uint8Array> {
 /** Unlike `makeDirectory`, this gives missing parents mode 0700, and syncs nothing if the directory exists. */
 export async function ensureDirectory(path: string, files: Files): Promise<void> {
   if (await files.exists(path)) return;
+  // The agent creates a node's directory, after it has checked the mount.
+  if (basename(path).startsWith('.etcd-agent-'))
+    throw new FileError('use', path, 'ENOENT', 'it has disappeared');
   await ensureDirectory(dirname(path), files);
   await files.makeDirectory(path, { mode: 0o700 });
 }

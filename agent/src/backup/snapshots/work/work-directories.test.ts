@@ -110,3 +110,16 @@ test('work that is stuck on a hung share blocks that directory, but no other', a
   release();
   await expect.poll(next).toBe(dirs.share);
 });
+
+test('no directory is created below a mount that has disappeared since the last probe', async () => {
+  const { dirs } = setUp();
+  const probe = vi.fn().mockResolvedValueOnce(undefined).mockRejectedValue(hungDirectory(dirs.share));
+  const gate = new DirectoryGate(platform.systemClock, probe);
+  gate.add(dirs.share);
+  platform.setFileGate(gate);
+  onTestFinished(() => platform.setFileGate(undefined));
+  await expect(
+    platform.linuxFiles.makeDirectory(join(dirs.share, 'etcd'), { mode: 0o700 }),
+  ).rejects.toThrow();
+  expect(readdirSync(dirs.share)).toEqual([]);
+});

@@ -16,6 +16,7 @@ function setUp() {
   const gate = { isOpen: false };
   const refuse = () => Promise.reject(new DirectoryUnavailableError(directory, 'hung', ''));
   setFileGate({
+    recheck: async () => {},
     covers: (each) => each === path,
     call: (_, action) => (gate.isOpen ? action() : refuse()),
     supervise: refuse,

@@ -14,6 +14,8 @@ export interface FileGate {
   call<T>(path: string, action: () => Promise<T>): Promise<T>;
   /** Runs longer work, such as a child process. The signal is aborted if the directory fails. */
   supervise<T>(path: string, work: (signal: AbortSignal) => Promise<T>): Promise<T>;
+  /** Probes the directory now, and rejects if it is unavailable. */
+  recheck(path: string): Promise<void>;
   /** Like `call`, but postpones the action while the directory is unavailable. */
   release(path: string, close: () => Promise<void>): Promise<void>;
 }
@@ -81,6 +83,11 @@ type PathMethods = Record<keyof Files, (path: string, ...rest: never[]) => Promi
 /** The `linuxFiles` that this package exports. */
 export const gatedFiles: Files = {
   ...gateEachMethod(linuxFiles),
+  async makeDirectory(path, options) {
+    // The directory may be missing because its mount has disappeared since the last probe.
+    if (isGated(path) && !(await gatedFiles.exists(path))) await gate?.recheck(path);
+    return gatedCall(path, () => linuxFiles.makeDirectory(path, options));
+  },
   move: (from, to) => gatedCall(isGated(to) ? to : from, () => linuxFiles.move(from, to)),
 };
 
