@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { HistoryFile } from '../../testing/history-file.js';
 import { compressedObject, encryptedObject, storedObject } from '../../testing/kubernetes-objects.js';
 import { LogFilter } from '../log-filter.js';
-import { rootsByImportance } from './group-deletions.js';
+import { isBackgroundDeletion, rootsByImportance } from './group-deletions.js';
 import { objectName } from './object-names.js';
 
 /** A step without a value is a delete. Revisions count from 1. */
@@ -247,7 +247,7 @@ test.each<[string, (at: number) => string, boolean]>([
   ['Pods in their own namespaces', (at) => `pods/ci-${at}/run`, true],
   ['custom resources', (at) => `a.io/handles/h${at}`, true],
   ['siblings of the accident', (at) => `roles/x/r${at}`, true],
-  ['a stock of old objects', (at) => `a.io/handles/h${at}`, false],
+  ['a stock of old Pods', (at) => `pods/ci/p${at}`, false],
 ])('steady deletions of %s neither join nor link two deletions', async (_, pathOf, isReplaced) => {
   const accident = [thing('roles/x/a'), thing('configmaps/x/b')];
   const stock = repeat(isReplaced ? 2 : 30, (at) => [thing(pathOf(at))]);
@@ -263,6 +263,13 @@ test.each<[string, (at: number) => string, boolean]>([
     roots: 'thing/x/a,thing/x/b',
     restores: { 'roles/x/a': 2, 'configmaps/x/b': 3 },
   });
+});
+
+test('Deployments that a script deletes slowly are not routine', async () => {
+  const deployments = repeat(8, (at) => [thing(`deployments/x/d${at}`)]);
+  const steps = [...deployments, ...idle(100), ...deployments.map(deleted), ...idle(50)];
+  const found = (await filterOf(steps, '/registry/', 1_500)).deletions(0, steps.length);
+  expect(new Set(found.map(isBackgroundDeletion))).toEqual(new Set([false]));
 });
 
 test.each([

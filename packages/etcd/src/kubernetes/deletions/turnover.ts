@@ -1,6 +1,7 @@
 /**
  * Recognizes *turnover*: objects without an owner that a program deletes all the time, such as the Pods of a CI system.
- * Only the pattern of the deletions counts, so it needs no knowledge of their kinds.
+ * Deletions that alternate with creations count for any kind. A mere trickle counts only for Pods, because a script
+ * that deletes Deployments has the same pattern.
  */
 
 import { commandPace, type RevisionGapPredicate } from '../cascades.js';
@@ -23,6 +24,7 @@ export function findTurnover(roots: Roots, isApart: RevisionGapPredicate): Set<O
   const replaced = new Set(series.flatMap((each) => resembling(each, replacements(each, isApart), isApart)));
   const positions = new Map(roots.filter((root) => !replaced.has(root)).map((root, at) => [root, at]));
   const trickling = series
+    .filter(([first]) => first?.path.resource === 'pods')
     .map((each) => each.filter((root) => !replaced.has(root)))
     .flatMap((each) => resembling(each, trickle(each, positions, isApart), isApart));
   return new Set([...replaced, ...trickling]);
