@@ -1,11 +1,32 @@
-/** Lets a command read a secret several times even if it comes from a pipe, such as that of a password manager. */
+/** Reads a file that the operator names. */
+import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
+import { buffer } from 'node:stream/consumers';
+import { formatBytes } from '@etcd-agent/protocol';
 
+/** Far above any key, certificate bundle or topology, and far below a snapshot that is passed by mistake. */
+export const inputBytesMax = 4 * 1024 ** 2;
+
+/** A command may read a secret several times, even if it comes from a pipe, such as that of a password manager. */
 const piped = new Map<string, Buffer>();
 
-/** Calls `read`, unless `path` is a pipe that this process has already drained. */
-export async function readPipeOnce(path: string, read: () => Promise<Buffer>): Promise<Buffer> {
-  const bytes = piped.get(path) ?? (await read());
-  if ((await stat(path)).isFIFO()) piped.set(path, bytes);
+/** @param failure receives the error code, or a clause about the size */
+export async function readInputFile(
+  path: string,
+  failure: (why: string) => Error,
+  bytesMax: number = inputBytesMax,
+): Promise<Buffer> {
+  const rethrow = ({ code, message }: NodeJS.ErrnoException): never => {
+    throw failure(code ?? message);
+  };
+  const status = await stat(path).catch(rethrow);
+  if (status.size > bytesMax) throw failure(tooLargeText(bytesMax));
+  const bytes = piped.get(path) ?? (await buffer(createReadStream(path, { end: bytesMax })).catch(rethrow));
+  if (bytes.length > bytesMax) throw failure(tooLargeText(bytesMax));
+  if (status.isFIFO()) piped.set(path, bytes);
   return bytes;
+}
+
+export function tooLargeText(bytesMax: number): string {
+  return `it is larger than ${formatBytes(bytesMax)}, so it is probably the wrong file`;
 }

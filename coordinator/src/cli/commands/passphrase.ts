@@ -1,9 +1,5 @@
-/**
- * Reads the export passphrase from a file, or prompts for it without echoing. The passphrase is never passed on the
- * command line, where it would be visible in `ps`.
- */
-import { readFile } from 'node:fs/promises';
 import { Failure } from '../../base/failure.js';
+import { readInputFile } from '../../base/input-file.js';
 import { processTerminal } from '../output/terminal.js';
 
 export async function readPassphrase(
@@ -11,12 +7,12 @@ export async function readPassphrase(
   options: { readonly confirm: boolean },
 ): Promise<string> {
   if (file !== undefined) {
-    const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
-      throw new Failure(
-        { exit: 'usage', what: `cannot read the passphrase file ${file} (${error.code})` },
-        { cause: error },
-      );
-    });
+    const text = String(
+      await readInputFile(
+        file,
+        (why) => new Failure({ exit: 'usage', what: `cannot read the passphrase file ${file} (${why})` }),
+      ),
+    );
     return text.split(/\r?\n/, 1)[0]!;
   }
   if (processTerminal().prompt === undefined) {

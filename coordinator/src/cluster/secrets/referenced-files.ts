@@ -1,9 +1,7 @@
-/** Reads files that the topology names. They stay on the coordinator's host and are never copied into the state. */
-import { readFile, stat } from 'node:fs/promises';
 import { decodeCertificateFile, PkiError } from '@etcd-agent/pki';
 import type { Remedy } from '../../base/failure.js';
 import { Failure } from '../../base/failure.js';
-import { readPipeOnce } from './read-once.js';
+import { readInputFile } from '../../base/input-file.js';
 
 /** Large enough for a distribution's whole CA bundle. */
 const fileBytesMax = 512 * 1024;
@@ -32,12 +30,7 @@ export async function readSmallFile(path: string, kind: string): Promise<Buffer>
       what: `cannot read the ${kind} ${path}: ${why}`,
       ...referencedFileUnusableAdvice(),
     });
-  const rethrow = ({ code }: NodeJS.ErrnoException): never => {
-    throw unusable(code === 'ENOENT' ? 'no such file' : (code ?? 'unknown error'));
-  };
-  const status = await stat(path).catch(rethrow);
-  if (status.isCharacterDevice() || status.size > fileBytesMax) throw unusable('it is not a small text file');
-  return readPipeOnce(path, () => readFile(path)).catch(rethrow);
+  return readInputFile(path, (why) => unusable(why === 'ENOENT' ? 'no such file' : why), fileBytesMax);
 }
 
 export function referencedFileUnusableAdvice(): Remedy {

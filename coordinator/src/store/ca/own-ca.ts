@@ -3,7 +3,6 @@
  * topology.
  */
 
-import { readFile } from 'node:fs/promises';
 import {
   type Authority,
   authorityProblems,
@@ -17,6 +16,7 @@ import {
 } from '@etcd-agent/pki';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
+import { readInputFile } from '../../base/input-file.js';
 import { ownCasRecordSchema } from '../state/records.js';
 import type { StateDir, StateDraft } from '../state/state-dir.js';
 import type { OwnCa, UserProvidedCas } from '../topology/schema/pki-settings.js';
@@ -102,9 +102,10 @@ async function ownKeys(state: StateDir): Promise<readonly string[]> {
  * first certificate in `chainPem`.
  */
 export async function readCaKey(file: string, chainPem: string): Promise<string> {
-  const bytes = await readFile(file).catch((error: NodeJS.ErrnoException) => {
-    throw new Failure({ exit: 'usage', what: `cannot read the CA key: ${file} (${error.code})` });
-  });
+  const bytes = await readInputFile(
+    file,
+    (why) => new Failure({ exit: 'usage', what: `cannot read the CA key: ${file} (${why})` }),
+  );
   try {
     const key = decodeKeyFile(bytes, file);
     if (keyMatches(chainPem, key)) return key;

@@ -22,6 +22,7 @@ import {
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { monthsWarning } from '../../base/durations.js';
 import { Failure } from '../../base/failure.js';
+import { inputBytesMax, tooLargeText } from '../../base/input-file.js';
 import { localDisk } from '../../base/local-disk.js';
 import { checkTopology } from './check.js';
 import { withoutImpliedOptions } from './schema/etcd-options.js';
@@ -181,9 +182,11 @@ function readText(path: string): string {
 
 function readBytes(path: string): Buffer {
   try {
+    const { size = 0 } = localDisk.statSync(path, { throwIfNoEntry: false }) ?? {};
+    if (size > inputBytesMax) throw new RangeError(tooLargeText(inputBytesMax));
     return localDisk.readFileSync(path);
   } catch (error) {
-    const code = (error as NodeJS.ErrnoException).code ?? 'unknown';
+    const code = (error as NodeJS.ErrnoException).code ?? (error as Error).message;
     throw new Failure(
       {
         exit: 'usage',

@@ -1,11 +1,11 @@
 /** Resolves etcdctl's connection options and ETCDCTL_* variables for a cluster that this coordinator does not manage. */
 
 import { X509Certificate } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { createSecureContext } from 'node:tls';
 import type { Login } from '@etcd-agent/etcd';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { Failure } from '../../../base/failure.js';
+import { readInputFile } from '../../../base/input-file.js';
 
 /** The command-line options. Each one takes precedence over its ETCDCTL_* variable. */
 export interface ForeignClusterOptions {
@@ -114,9 +114,7 @@ async function readCertificates(option: string, file: string): Promise<string> {
 }
 
 function readOption(option: string, file: string): Promise<string> {
-  return readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    throw usage(`cannot read ${option} ${file} (${error.code})`, error);
-  });
+  return readInputFile(file, (why) => usage(`cannot read ${option} ${file} (${why})`)).then(String);
 }
 
 function usage(what: string, cause?: unknown): Failure {

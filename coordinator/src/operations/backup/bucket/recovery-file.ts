@@ -1,5 +1,5 @@
 /** Reads and writes the recovery file, which holds the private key and the passphrase of all backups. */
-import { access, constants, lstat, open, readFile, realpath, rm } from 'node:fs/promises';
+import { access, constants, lstat, open, realpath, rm } from 'node:fs/promises';
 import { dirname, resolve, sep } from 'node:path';
 import {
   formatRecoveryFile,
@@ -10,7 +10,7 @@ import {
 import { missingAsUndefined } from '@etcd-agent/platform';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
-import { readPipeOnce } from '../../../cluster/secrets/read-once.js';
+import { readInputFile } from '../../../base/input-file.js';
 
 export function readRecoveryFile(file: string): Promise<RecoveryFile> {
   return readRecovery(file, (text) => text);
@@ -23,11 +23,13 @@ export function readLastRecoveryFile(file: string): Promise<RecoveryFile> {
 
 async function readRecovery(file: string, select: (text: string) => string): Promise<RecoveryFile> {
   try {
-    const bytes = await readPipeOnce(file, () => readFile(file));
+    const bytes = await readInputFile(
+      file,
+      (why) => new Error(`cannot read the recovery file ${file} (${why})`),
+    );
     return parseRecoveryFile(select(bytes.toString('utf8')), file);
   } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException;
-    const what = code === undefined ? message : `cannot read the recovery file ${file} (${code})`;
+    const what = (error as Error).message;
     throw new Failure({ exit: 'usage', what, ...refusalAdvice.recoveryFileNeeded() }, { cause: error });
   }
 }

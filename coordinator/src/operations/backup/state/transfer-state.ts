@@ -1,9 +1,10 @@
 /** Exports and imports the state directory, including the CA keys, as an encrypted file. */
 
-import { open, readFile } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
+import { readInputFile } from '../../../base/input-file.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { readIntactStateFiles } from '../../../cluster/state-check/check-state.js';
 import { appendAuditEntry } from '../../../store/audit/audit.js';
@@ -17,6 +18,9 @@ import {
   type StateFiles,
 } from '../../../store/state/state-encryption.js';
 import { writeStateFiles } from '../../../store/state/state-files.js';
+
+/** An export includes the audit log. Node.js cannot create a much longer string. */
+const exportBytesMax = 500 * 1024 ** 2;
 
 /** Exports the state directory to an encrypted file, and returns the cluster name. */
 export async function writeStateExport(
@@ -50,9 +54,13 @@ export async function unpackStateExport(
   file: string,
   promptPassphrase: () => Promise<string>,
 ): Promise<void> {
-  const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    throw new Failure({ exit: 'usage', what: `cannot read ${file} (${error.code})` }, { cause: error });
-  });
+  const text = String(
+    await readInputFile(
+      file,
+      (why) => new Failure({ exit: 'usage', what: `cannot read ${file} (${why})` }),
+      exportBytesMax,
+    ),
+  );
   const passphrase = await promptPassphrase();
   await createStateFromFiles(
     stateDir,

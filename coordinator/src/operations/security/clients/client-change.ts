@@ -1,5 +1,3 @@
-/** Issues or renews an application's client certificate. */
-import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import {
   createCsr,
@@ -13,6 +11,7 @@ import {
 import { FileError, linuxFiles } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
+import { readInputFile } from '../../../base/input-file.js';
 import { tryReadAuthState } from '../../../cluster/auth/auth-state.js';
 import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
@@ -148,9 +147,7 @@ async function issue(
 
 async function readCsr(file: string): Promise<string> {
   const invalid = (why: string) => new Failure({ exit: 'usage', what: `${file}: ${why}` });
-  const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    throw invalid(`cannot be read (${error.code})`);
-  });
+  const text = String(await readInputFile(file, (why) => invalid(`cannot be read (${why})`)));
   await readCertificateRequest(text).catch((error: unknown) => {
     throw error instanceof PkiError ? invalid(error.message) : error;
   });

@@ -1,6 +1,3 @@
-/** Reads the private keys that decrypt a snapshot, from a recovery file or any other age identity file. */
-import { createReadStream } from 'node:fs';
-import { buffer } from 'node:stream/consumers';
 import {
   isOffsiteError,
   lastRecoveryText,
@@ -10,7 +7,7 @@ import {
 } from '@etcd-agent/offsite/formats';
 import { rerunAdvice } from '../../../../base/advice/retry.js';
 import { Failure } from '../../../../base/failure.js';
-import { readPipeOnce } from '../../../../cluster/secrets/read-once.js';
+import { readInputFile } from '../../../../base/input-file.js';
 import { backupReadFailure, otherRecoveryFileAdvice } from './read-failure.js';
 
 export interface DecryptionKeys {
@@ -18,9 +15,6 @@ export interface DecryptionKeys {
   /** The destination that a recovery file records. A plain identity file has none. */
   readonly destination: S3Destination | undefined;
 }
-
-/** Bounds the read if the option names a snapshot by mistake. */
-const fileBytesMax = 1024 * 1024;
 
 /** `file` may be a pipe, so that a password manager can supply the key without writing it to disk. */
 export async function readDecryptionKeys(
@@ -34,17 +28,14 @@ export async function readDecryptionKeys(
       cause: 'the state directory does not contain the private key',
       next: `${rerunAdvice} with --recovery-file FILE, where FILE is the recovery file or an age identity file`,
     });
-  const bytes = await readPipeOnce(file, () => buffer(createReadStream(file, { end: fileBytesMax }))).catch(
-    (error: NodeJS.ErrnoException) => {
-      throw new Failure(
-        {
-          exit: 'usage',
-          what: `cannot read the recovery file ${file} (${error.code})`,
-          ...otherRecoveryFileAdvice(),
-        },
-        { cause: error },
-      );
-    },
+  const bytes = await readInputFile(
+    file,
+    (why) =>
+      new Failure({
+        exit: 'usage',
+        what: `cannot read the recovery file ${file} (${why})`,
+        ...otherRecoveryFileAdvice(),
+      }),
   );
   const text = new TextDecoder().decode(bytes);
   try {
