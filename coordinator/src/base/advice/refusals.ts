@@ -221,6 +221,11 @@ export const refusalAdvice = {
   testWebhook: () => ({ next: `${coordinator()} webhook test   # sends a test message from every agent` }),
 };
 
+export const nodeRecipes = {
+  rename: 'docs/guides/nodes.md#rename-a-node-or-change-its-data-directory',
+  clone: 'docs/guides/nodes.md#add-a-clone',
+} as const;
+
 export function changeThenApplyAdvice(change: string): string {
   return `${change}, then ${suggestedApplyCommand()}`;
 }
@@ -230,7 +235,7 @@ export function keepClusterAdvice(): string {
 }
 
 export function stopOtherEtcdAdvice(node: string): string {
-  return `if that etcd is no longer needed, on ${node}: systemctl disable --now etcd`;
+  return `if that etcd is no longer needed, and no quorum depends on it, on ${node}: systemctl disable --now etcd`;
 }
 
 export function grantAccessAdvice(locked: readonly LockedOutApplication[]): string {

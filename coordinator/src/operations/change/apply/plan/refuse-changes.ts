@@ -2,7 +2,7 @@
 
 import { effectiveQuota } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
-import { editTopologyAdvice, refusalAdvice } from '../../../../base/advice/refusals.js';
+import { editTopologyAdvice, nodeRecipes, refusalAdvice } from '../../../../base/advice/refusals.js';
 import { shellQuote } from '../../../../base/advice/shell-quote.js';
 import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
@@ -42,7 +42,7 @@ export function refuseDisallowedChanges(
     throw new Failure({
       exit: 'refused',
       what: `${stillMembers.join(', ')} ${stillMembers.length === 1 ? 'is still a member but is' : 'are still members but are'} missing from ${file}`,
-      ...nodeStillMemberAdvice({ nodes: stillMembers }),
+      ...nodeStillMemberAdvice(file, stillMembers, addedNodes(changes).length > 0),
     });
   const restarts = changes.filter((change) => needsRestart(change) || isAddressChange(change));
   if (stage === 'running' && addedNodes(changes).length > 0 && restarts.length > 0)
@@ -71,7 +71,12 @@ export function refuseDisallowedChanges(
           what: `${file} contains changes that cannot be applied to a running cluster`,
           where,
           cause: 'the file is outdated, or contains a change that is not supported on a running cluster',
-          next: `to see the current values: ${coordinator()} topology   # revert those settings in ${file}`,
+          next: [
+            `to see the current values: ${coordinator()} topology   # revert those settings in ${file}`,
+            ...(others.some(({ path }) => path.endsWith('.dataDir'))
+              ? [`to change a data directory, follow ${nodeRecipes.rename}`]
+              : []),
+          ].join('\n'),
         },
   );
 }
@@ -82,11 +87,14 @@ export function applySettingsFirstAdvice({ file }: { readonly file: string }): R
   };
 }
 
-function nodeStillMemberAdvice({ nodes }: { readonly nodes: readonly string[] }): Remedy {
+function nodeStillMemberAdvice(file: string, nodes: readonly string[], addsNodes: boolean): Remedy {
   return {
-    cause:
-      'members must be removed explicitly by name, so that an outdated file cannot remove them by accident',
-    next: rerunCommand('--remove', ...nodes),
+    cause: 'the file may be older than the cluster, so a member is removed only if you name it',
+    next: [
+      `${coordinator()} topology   # shows the current topology; copy what is missing to ${file}`,
+      `or, to remove ${nodes.join(', ')} from the cluster: ${rerunCommand('--remove', ...nodes)}`,
+      ...(addsNodes ? [`or, to rename a node, follow ${nodeRecipes.rename}`] : []),
+    ].join('\n'),
   };
 }
 

@@ -166,6 +166,12 @@ it.each<[string, Partial<HostProbe>, RegExp, RegExp]>([
     /--user root, .*--manual/,
   ],
   [
+    'sudo-rs that requires a password',
+    { root: { kind: 'none', user: 'ann', said: 'sudo-rs: interactive authentication is required' } },
+    /password for ann/,
+    /NOPASSWD/,
+  ],
+  [
     'sudo that requires a password',
     { root: { kind: 'none', user: 'ann', said: 'sudo: a password is required' } },
     /password for ann/,

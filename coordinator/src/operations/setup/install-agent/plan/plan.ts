@@ -5,7 +5,7 @@
  */
 
 import { comparePackageVersions } from '@etcd-agent/protocol';
-import { manualInstallAdvice, refusalAdvice } from '../../../../base/advice/refusals.js';
+import { manualInstallAdvice, nodeRecipes, refusalAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import type { PackageKind, PackageName } from './package-name.js';
 import { sortPackagesNewestFirst } from './package-name.js';
@@ -117,7 +117,7 @@ function noRoot(user: string, output: string): InstallRefusal {
     return refuse(`sudo requires a terminal (${output})`, {
       next: `add "Defaults:${user} !requiretty" to sudoers on the host, ${manualInstallAdvice}`,
     });
-  if (/password/.test(output)) {
+  if (/password|authentication is required/i.test(output)) {
     return refuse(`sudo requires a password for ${user}, but only passwordless sudo is supported`, {
       next: `give ${user} passwordless sudo (NOPASSWD) during the installation, pass --user root, ${manualInstallAdvice}`,
     });
@@ -161,7 +161,11 @@ function foreignAgent(
   )
     return undefined;
   return refuse(`the host is already enrolled as ${identity.node} in cluster ${identity.cluster}`, {
-    next: 'check that this is the right host; to reassign it permanently, stop etcd and etcd-agent on it and move /var/lib/etcd-agent aside',
+    next: [
+      `check that this is the right host, and leave its etcd running: the quorum of ${identity.cluster} may need it`,
+      `to rename ${identity.node} or reuse its host, follow ${nodeRecipes.rename}`,
+      `if the host is a clone of ${identity.node}, follow ${nodeRecipes.clone}`,
+    ].join('\n'),
   });
 }
 
