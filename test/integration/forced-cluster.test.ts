@@ -67,7 +67,7 @@ async function loseWrites(prefix: string): Promise<string> {
 function advisedCommand(advice: string, condition: string): string {
   const line = new RegExp(`(?:next|or): ${condition}.*?: (coordinator .*)`).exec(advice)?.[1];
   expect(line, advice).toBeDefined();
-  return line!;
+  return line!.replace(/ +#.*/, '');
 }
 
 async function follow(line: string, options: string): Promise<ProgramOutcome> {
@@ -80,10 +80,9 @@ test('members with writes that a forced cluster lacks keep their data, and the a
   const advice = await loseWrites('restored/');
   for (const [, from, to] of advice.matchAll(/(?:copy|and) (\/\S+) from \S+ to ([^\s,]+)/g))
     cpSync(from!, join(world.cluster.dir, to!), { recursive: true });
-  const [save, restore] = advisedCommand(advice, 'to keep those writes').split(' || test $? = 3 && ');
-  await follow(save!, `--etcd ${forced.etcd}`);
+  await follow(advisedCommand(advice, 'save the data first'), `--etcd ${forced.etcd}`);
   expect(victims.flatMap(readPastRepairs)).toEqual([]);
-  await follow(restore!, '--yes --confirm test');
+  await follow(advisedCommand(advice, 'to keep those writes'), '--yes --confirm test');
   await world.waitUntilHealthy(patiently.timeout);
   expect(await countKeys('restored/')).toBe(keyCount);
   expect(listQuarantinedDirs(forced).some((path) => hasKey(path, 'after-restored/'))).toBe(true);
@@ -111,3 +110,35 @@ test('a member that etcdctl removed rejoins by itself, and only its quarantine i
   await expect.poll(() => existsSync(ordinary[0]!), patiently).toBe(false);
   expect(listQuarantinedDirs(node).filter((path) => hasKey(path, 'discarded/19'))).toHaveLength(1);
 });
+
+test.for([
+  ['logForked', ['get', 'key'], /^\S+ .*member replace etcd2/],
+  ['writesLost', ['put', 'key', 'x'], /^save the data first/],
+] as const)(
+  'a member that was briefly forced is reported as %s, and no first step discards the writes of the others',
+  { tags: 'extended' },
+  async ([id, request, firstStep]) => {
+    const { cluster } = world;
+    await world.waitUntilHealthy(patiently.timeout);
+    await etcdctl(cluster, forced, ['put', 'common', id]);
+    await etcdctl(cluster, forced, ['put', 'common', 'commits the previous write']);
+    await powerOff(forced);
+    // The others would exit if they reached a member that has removed them.
+    const pid = forceNewCluster(forced, { ETCD_LISTEN_PEER_URLS: 'https://127.0.0.1:0' });
+    await expect.poll(async () => (await cluster.etcdctl([...request], [forced])).code, patiently).toBe(0);
+    await killAndWait(pid);
+    for (let key = 0; key < keyCount; key++)
+      await etcdctl(cluster, victims[0]!, ['put', `${id}/${key}`, 'x']);
+    await forced.startAgent();
+    const first = async () =>
+      JSON.parse((await cluster.coordinator(['status', '-o', 'json'])).stdout).problems[0];
+    await world.withEventsOnFailure(
+      expect
+        .poll(first, patiently)
+        .toMatchObject({ id, nodes: ['etcd2'], action: { text: expect.stringMatching(firstStep) } }),
+    );
+    await cluster.must(['member', 'replace', 'etcd2', '--yes']);
+    expect(await countKeys(`${id}/`)).toBe(keyCount);
+    expect(listQuarantinedDirs(forced).some((path) => hasKey(path, id))).toBe(true);
+  },
+);

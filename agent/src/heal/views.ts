@@ -205,6 +205,11 @@ function sentences(assessment: HealAssessment): HealStatus['seen'] {
   const { recent = 0 } = observed.crashes;
   if (recent > 1 && observed.journal === undefined)
     lines.push(['crashes', `etcd crashed ${recent} times in the last ${formatDuration(recentCrashMs)}`]);
+  if (observed.crashes.wasOutOfMemory)
+    lines.push([
+      'outOfMemory',
+      `the kernel killed etcd for lack of memory in the last ${formatDuration(recentCrashMs)}`,
+    ]);
   if (exits.text !== '' && observed.crashes.notStarted === undefined)
     lines.push(['lastEnd', `last etcd log line: ${exits.text.slice(0, 400)}`]);
   if (observed.service.logCommand !== undefined) lines.push(['logCommand', observed.service.logCommand]);

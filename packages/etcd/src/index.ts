@@ -77,6 +77,7 @@ export { applyConfChanges, emptyRaftMembers, readSnapMembers } from './disk/raft
 export {
   changesData,
   isCompaction,
+  mayBeClientWrite,
   type RaftRequest,
   type RequestedWrite,
   readRaftRequest,

@@ -5,6 +5,7 @@ export const capabilityLevels = {
   addressChanges: 2,
   caRotation: 2,
   etcdOptions: 2,
+  keyPins: 2,
   reboots: 2,
   smallClusterRestarts: 2,
   upgrades: 2,

@@ -90,6 +90,7 @@ export {
   type ClusterContext,
   editTopology,
   fixLoggedError,
+  freeMemory,
 } from './problems/catalog-entry.js';
 export { disputeSides } from './problems/data-conflicts.js';
 export {

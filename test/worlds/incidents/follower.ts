@@ -9,6 +9,8 @@ export interface Repair {
   readonly hosts: readonly string[];
   /** The text of the task must match. */
   readonly task: RegExp | string;
+  /** The task precedes the choice of an alternative. */
+  readonly isPreparation?: true;
   /** `paste` runs a line on the coordinator's host, and answers its prompts. */
   perform(action: Action, paste: (line: string) => Promise<string>): unknown;
 }
@@ -76,7 +78,8 @@ export class ActionFollower {
     for (; performance.now() - actedAtMs < waitMsMax; await sleep(pollMs)) {
       const status = await this.status();
       const [problem] = status.problems;
-      const action = problem && chooseAction(problem, goal.alternative);
+      const isPrepared = [...repairs].every(({ isPreparation }) => !isPreparation);
+      const action = problem && chooseAction(problem, isPrepared ? goal.alternative : undefined);
       if (await goal.isReached(status, action)) return followed;
       if (problem === undefined || action === undefined || action.kind === 'none') continue;
 

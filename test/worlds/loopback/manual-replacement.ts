@@ -39,8 +39,8 @@ export async function replaceManually(world: HealingWorld, node: TestNode): Prom
 }
 
 /** Starts etcd with `--force-new-cluster` on a powered-off host, and returns its PID. */
-export function forceNewCluster(node: TestNode): number {
-  const env = variablesIn(join(node.confDir, 'etcd.conf'));
+export function forceNewCluster(node: TestNode, overrides: Record<string, string> = {}): number {
+  const env = { ...variablesIn(join(node.confDir, 'etcd.conf')), ...overrides };
   return startProgram(node.etcd, ['--force-new-cluster'], { env }).pid;
 }
 

@@ -9,7 +9,8 @@ import type { AgentHost } from '../../host/agent-host.js';
 
 export async function findDataDamage(host: AgentHost, healer: Healer): Promise<DataDamage> {
   const database = await healer.checkDatabase(databaseCheckKillSeconds * 1_000);
-  if (database?.kind === 'damaged') return { ...database, kind: 'database' };
+  if (database?.kind === 'damaged')
+    return { kind: 'database', reason: database.reason, override: database.override };
   const spec = await healer.spec();
   const { kind } = await host.services.observe();
   // A record that etcd is writing can look damaged.

@@ -245,7 +245,7 @@ export class SnapshotStore {
         await this.marks.onZeroed(verdict.zeroed.records, snapshot.at);
     }
     // Damage to this file alone must not discredit the copy in the bucket.
-    if (verdict.kind === 'damaged' && (await this.isIntact(snapshot)))
+    if (verdict.kind === 'damaged' && (await this.isIntact(snapshot)) && !verdict.hasBadBlock)
       await this.markDefective(snapshot, verdict);
     return this.markOf(snapshot);
   }

@@ -118,6 +118,10 @@ export interface LocalNodeFacts {
 }
 
 export interface ServiceFacts {
+  /** Set if etcd runs as another user than `etcd`. */
+  readonly user?: string;
+  /** Set while a `systemctl start` that had to wait for the agent is waiting for this etcd process. */
+  readonly isStartShared?: true;
   readonly kind:
     | 'missing'
     | 'masked'
@@ -229,7 +233,13 @@ export type LogVerdict =
   /** The peers have purged the entry or are too old, or they lack only entries that may be uncommitted. */
   | { readonly kind: 'inconclusive' }
   /** `override` is the shell command that discards the finding. With a quorum, the next comparison finds it again. */
-  | { readonly kind: 'lost'; readonly why: string; readonly override: string };
+  | {
+      readonly kind: 'lost';
+      readonly why: string;
+      readonly override: string;
+      /** Set if the entries that the cluster lacks provably contain no client write. */
+      readonly hasNoWrites?: true;
+    };
 
 /** Whether the files in `/etc/etcd` match the agent's stored copies. */
 export type ConfigFileFacts =
@@ -399,6 +409,8 @@ export interface ExitFacts {
 export interface CrashFacts {
   /** The crashes of the last few minutes, including those from which etcd has recovered. */
   readonly recent?: number;
+  /** Set if the kernel caused one of them for lack of memory. */
+  readonly wasOutOfMemory?: true;
   readonly inARow: number;
   /** The error message if the etcd binary could not be executed. */
   readonly notStarted: string | undefined;
@@ -418,5 +430,10 @@ export type DatabaseFacts =
   /** `doubt` is a warning, or the reason why the verdict is unknown. */
   | { readonly kind: 'accepted'; readonly doubt?: string | undefined }
   /** `override` is the shell command that starts etcd anyway. */
-  | { readonly kind: 'damaged'; readonly reason: string; readonly override: string }
+  | {
+      readonly kind: 'damaged';
+      readonly reason: string;
+      readonly override: string;
+      readonly hasBadBlock?: true;
+    }
   | { readonly kind: 'overridden'; readonly reason: string };

@@ -17,10 +17,14 @@ export const databaseVerdictSchema: z.ZodType<DatabaseVerdict> = z.union([
     warnings: z.array(z.string()),
     zeroed: z.object({ count: z.int(), records: z.array(zeroedRecordSchema) }).exactOptional(),
   }),
-  z.object({ kind: z.enum(['damaged', 'unknown']), reason: z.string() }),
+  z.object({
+    kind: z.enum(['damaged', 'unknown']),
+    reason: z.string(),
+    hasBadBlock: z.literal(true).exactOptional(),
+  }),
 ]);
 
-/** Never rejects: any failure, including a read error, results in `unknown`. */
+/** Never rejects: any failure other than a repeated I/O error results in `unknown`. */
 export async function checkDatabaseFile(path: string): Promise<DatabaseVerdict> {
   const status = await stat(path).catch(() => undefined);
   if (status?.isFile() !== true) return scanDatabase(path);

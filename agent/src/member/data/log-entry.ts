@@ -1,7 +1,13 @@
 /** Identifies raft entries, so that two members can check that their logs agree. */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { MalformedDataError, type RaftEntry, WalEntryReader, walSegmentsFrom } from '@etcd-agent/etcd';
+import {
+  MalformedDataError,
+  mayBeClientWrite,
+  type RaftEntry,
+  WalEntryReader,
+  walSegmentsFrom,
+} from '@etcd-agent/etcd';
 import { FileError, type Files } from '@etcd-agent/platform';
 import { walFiles } from './wal-files.js';
 
@@ -34,6 +40,29 @@ export function sampleLogEnd(entries: readonly RaftEntry[], commit: number): Log
       ? []
       : { index: entry.index, digest: digestOf(entry), hasData: entry.data.length > 0 },
   );
+}
+
+/**
+ * Returns a unique entry after which the log has no client write. Another log with that entry therefore has all writes.
+ * Returns undefined unless the WAL can be read up to `lastIndex`.
+ */
+export async function sampleLastWrite(
+  files: Files,
+  dataDir: string,
+  lastIndex: number,
+): Promise<LogSample | undefined> {
+  let found: RaftEntry | undefined;
+  let readIndex = 0;
+  for await (const entries of readFrom(files, dataDir, lastIndex))
+    for (const entry of entries) {
+      // A snapshot from the leader leaves a gap, whose entries are unknown.
+      if (entry.index !== readIndex + 1) found = undefined;
+      readIndex = entry.index;
+      const isRequest = entry.type === 0 && entry.data.length > 0;
+      if (found === undefined ? isRequest : mayBeClientWrite(entry)) found = entry;
+    }
+  if (found === undefined || readIndex < lastIndex) return undefined;
+  return { index: found.index, digest: digestOf(found), hasData: true };
 }
 
 /** Begins with the segment that contains `index`, includes uncommitted entries, and ends early at any damage. */

@@ -1,11 +1,14 @@
 /** Checks a database file in this process. Every start of etcd waits for it, so this module imports as little as it can. */
+
 import type { BigIntStats } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { checkDatabase, type DatabaseVerdict, limitZeroed, type ReadAt } from '@etcd-agent/etcd';
 import { databaseCheckSeconds, readChunks, withFileReader } from '@etcd-agent/platform';
 import { enableOptimizer, serveJob } from '../../host/worker-process.js';
 
 const readsPerProbe = 64;
+const secondReadMs = 1_000;
 /** 2 MiB, which takes a rotating disk about five seconds. */
 const scatteredSectorsMax = 4_096;
 
@@ -21,13 +24,32 @@ export async function scanDatabase(path: string): Promise<DatabaseVerdict> {
     if (!status.isFile()) return { kind: 'unknown', reason: `${path} is not a regular file` };
     if (await isLocked(status)) return { kind: 'unknown', reason: `another process has ${path} open` };
     const verdict = await withFileReader(path, (readAt) =>
-      checkDatabase(withReadAhead(path, readAt), { isLate: () => performance.now() > untilMs }),
+      checkDatabase(withReadAhead(path, withSecondRead(readAt)), {
+        isLate: () => performance.now() > untilMs,
+      }),
     );
     if (verdict.kind !== 'sound' || verdict.zeroed === undefined) return verdict;
     return { ...verdict, zeroed: { ...verdict.zeroed, records: limitZeroed(verdict.zeroed.records) } };
   } catch (error) {
+    if (error instanceof BadBlockError) return { kind: 'damaged', reason: error.message, hasBadBlock: true };
     return { kind: 'unknown', reason: (error as Error).message };
   }
+}
+
+class BadBlockError extends Error {}
+
+/** A single I/O error can come from a path failover, and must not get a sound member replaced. */
+function withSecondRead(readAt: ReadAt): ReadAt {
+  return (offset, length) =>
+    readAt(offset, length).catch(async (error: NodeJS.ErrnoException) => {
+      if (error.code !== 'EIO') throw error;
+      await sleep(secondReadMs);
+      return readAt(offset, length).catch((repeated: NodeJS.ErrnoException) => {
+        throw repeated.code === 'EIO'
+          ? new BadBlockError(`the disk returns EIO at byte ${offset}`)
+          : repeated;
+      });
+    });
 }
 
 /**
@@ -46,7 +68,8 @@ function withReadAhead(path: string, readAt: ReadAt): ReadAt {
       process.resourceUsage().fsRead - sectorsBefore > scatteredSectorsMax
     ) {
       isCached = true;
-      await readChunks(path, () => {});
+      // A bad block matters only if the tree uses it.
+      await readChunks(path, () => {}).catch(() => {});
     }
     return readAt(offset, length);
   };

@@ -30,6 +30,7 @@ export const requestFields = {
   leaseCheckpoint: 11,
   header: 100,
 } as const;
+const v2PathField = 3;
 const operation = { put: 2, delete: 3, txn: 4 } as const;
 /** etcd's default `max-txn-ops` allows no deeper nesting. */
 const txnDepthMax = 128;
@@ -52,6 +53,22 @@ export function changesData({ type, data }: RaftEntry): boolean {
       return true;
   }
   return false;
+}
+
+/** False only if the entry certainly changes no key, lease, user or role, in either API. */
+export function mayBeClientWrite(entry: RaftEntry): boolean {
+  const { type, data } = entry;
+  if (type !== 0 || data.length === 0) return false;
+  try {
+    if (bytesAt(data, requestFields.header) !== undefined) return changesData(entry) && !isCompaction(data);
+    // etcd keeps its own records below /0 in the v2 store.
+    return !Buffer.from(bytesAt(data, v2PathField) ?? noBytes)
+      .toString('latin1')
+      .startsWith('/0/');
+  } catch (error) {
+    if (error instanceof MalformedDataError) return true;
+    throw error;
+  }
 }
 
 /** A client can send fields that this decoder does not support. Archiving such a request is always safe. */

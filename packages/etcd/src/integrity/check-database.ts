@@ -13,7 +13,7 @@ import { ZeroedBlockCheck, type ZeroedRecords } from './zeroed-blocks.js';
 
 export type DatabaseVerdict =
   | { readonly kind: 'sound'; readonly warnings: readonly string[]; readonly zeroed?: ZeroedRecords }
-  | { readonly kind: 'damaged'; readonly reason: string }
+  | { readonly kind: 'damaged'; readonly reason: string; readonly hasBadBlock?: true }
   | { readonly kind: 'unknown'; readonly reason: string };
 
 /** etcd creates its buckets within this many transactions of creating the file. */

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, test } from 'vitest';
 import { classifyExits } from './classify-exits.js';
 import { describeExitCause, isCorruption } from './exit-patterns.js';
 
@@ -200,4 +200,25 @@ describe('exit causes', () => {
     expect(isCorruption('ioError')).toBe(false);
     expect(describeExitCause('noSpace')).toBe('the disk is full');
   });
+});
+
+const copyFailure =
+  '{"level":"warn","msg":"failed to copy","error":"write 0.wal.broken: no space left on device"}';
+const repairFailure =
+  '{"level":"fatal","msg":"failed to repair WAL","error":"wal: max entry size limit exceeded"}';
+
+test.each([
+  ['a WAL repair that lacked space', [copyFailure, repairFailure], { code: 'noSpace' }],
+  ['a WAL repair that failed with free space', [repairFailure], { code: 'walCrc' }],
+  ['a run that survives a full disk', [copyFailure], { kind: 'running' }],
+  [
+    'an OOM kill',
+    [
+      'etcd.service: Main process exited, code=killed, status=9/KILL',
+      "etcd.service: Failed with result 'oom-kill'.",
+    ],
+    { code: 'outOfMemory' },
+  ],
+])('%s is recognized', (_, lines, expected) => {
+  expect(classifyExits(lines.join('\n')).runs).toMatchObject([expected]);
 });

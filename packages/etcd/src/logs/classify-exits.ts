@@ -66,7 +66,8 @@ function startsNewRun(run: Run, stage: number): boolean {
 
 function classifyRun({ texts, lastWords, ended }: Run, newest: boolean): ProcessExit {
   for (const { code, pattern, where } of exitPatterns) {
-    const text = (where === 'any' ? texts : lastWords).find((each) => pattern.test(each));
+    if (where === 'anyIfFatal' && lastWords.length === 0) continue;
+    const text = (where === 'last' ? lastWords : texts).find((each) => pattern.test(each));
     if (text !== undefined) return { kind: 'known', code, text };
   }
   const [words] = lastWords;

@@ -26,6 +26,7 @@ export type CorruptionCode =
 /** Exit causes that do not indicate corruption. Discarding the data would not fix any of them. */
 export type OtherExitCause =
   | 'ioError'
+  | 'outOfMemory'
   | 'noSpace'
   | 'readOnly'
   | 'permission'
@@ -52,8 +53,8 @@ export type ExitCause = CorruptionCode | OtherExitCause;
 interface ExitPattern {
   readonly code: ExitCause;
   readonly pattern: RegExp;
-  /** Which log lines to search: `last` for fatal messages only, or `any` for everything the etcd process logged. */
-  readonly where: 'last' | 'any';
+  /** Which log lines to search: the fatal messages, all lines of a run, or all lines of a run with a fatal message. */
+  readonly where: 'last' | 'any' | 'anyIfFatal';
   /**
    * The etcd minor versions in which this message has been observed. Empty if the pattern was taken from the etcd
    * source code.
@@ -112,6 +113,9 @@ export const exitPatterns: readonly ExitPattern[] = [
   // This message shows that the members' data differs, but not which member has the correct data.
   { code: 'inconsistent', pattern: /found data inconsistency with peers/, where: 'last', seen: [] },
 
+  // etcd copies a WAL with a torn write before it repairs it. If that copy fails, the fatal message names only the WAL.
+  { code: 'noSpace', pattern: /no space left on device|disk quota exceeded/, where: 'anyIfFatal', seen: [] },
+
   // Data corruption. A failure to decode a key, lease, event or auth record is attributed to the database. Other
   // decoding failures are attributed to the WAL.
   {
@@ -159,6 +163,15 @@ export const exitPatterns: readonly ExitPattern[] = [
     seen: all,
   },
 
+  // systemd's report.
+  {
+    code: 'outOfMemory',
+    pattern:
+      /^\S+\.service: (A process of this unit has been killed by the OOM killer|Failed with result 'oom-kill')/,
+    where: 'any',
+    seen: [],
+  },
+
   // Clean exits.
   {
     code: 'removed',
@@ -186,6 +199,7 @@ const corruptions: Readonly<Record<CorruptionCode, string>> = {
 const others: Readonly<Record<OtherExitCause, string>> = {
   ioError: 'the disk reports I/O errors',
   noSpace: 'the disk is full',
+  outOfMemory: 'the kernel killed it for lack of memory',
   readOnly: 'the file system is read-only',
   permission: 'etcd lacks permission to read or write its files',
   dataDirInUse: 'another process has locked the data directory',

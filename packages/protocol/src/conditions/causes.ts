@@ -67,6 +67,7 @@ export const causeNeedsOperator = {
 
   // Problems that crash etcd even though its data is not corrupt.
   diskFails: true,
+  outOfMemory: true,
   diskFull: true,
   noInodes: true,
   diskReadOnly: true,

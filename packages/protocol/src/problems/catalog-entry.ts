@@ -85,3 +85,11 @@ export function freeDiskSpace(context: ActionContext): Actions {
     ? [taskAction(hosts, 'delete unneeded files, however small, but no etcd data', `df -i ${path}`)]
     : [taskAction(hosts, 'free up disk space without deleting etcd data', `df -h ${path}`)];
 }
+
+export function freeMemory(hosts: readonly string[]): Action {
+  return taskAction(
+    hosts,
+    "free up or add memory, or raise etcd's limit",
+    'systemctl show etcd -p MemoryMax; ps -eo rss,pid,comm --sort=-rss | head',
+  );
+}

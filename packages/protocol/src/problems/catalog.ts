@@ -115,6 +115,7 @@ const idByCause: Readonly<Partial<Record<WaitCause, CatalogId>>> = {
   versionSkipped: 'wrongEtcdVersion',
   startsFail: 'etcdCrashing',
   diskFails: 'diskErrors',
+  outOfMemory: 'outOfMemory',
   diskFull: 'diskFull',
   noInodes: 'diskFull',
   diskReadOnly: 'diskReadOnly',
@@ -139,6 +140,7 @@ export function problemIdOf(
   const isNewLog = rule === 'rejoinRolledBack' && evidence?.term === '1';
   if (!hasQuorum && (rule === 'foreignData' || isNewLog)) return 'restoredByHand';
   if (rule === 'lowDiskSpace') return rule;
+  if (rule === 'writesLost' && evidence?.hasNoWrites === true) return 'logForked';
   // The agent offers the override only while etcd is stopped.
   if (rule === 'damagedDatabase' && evidence?.override === undefined) return 'damageNotRepaired';
   // With a cause, these rules have a step that is only postponed.

@@ -2,15 +2,20 @@
 import type { DecisionEvidence } from '../schemas/member/healing.js';
 import { shellQuote } from '../text/shell-quote.js';
 import { type Action, type Actions, commandAction, conditional, taskAction } from './action.js';
-import { type ActionContext, type CatalogEntry, forEachNode } from './catalog-entry.js';
+import { type ActionContext, type CatalogEntry, forEachNode, replaceMembers } from './catalog-entry.js';
 
 const inconsistentReads = 'Clients can read different values from different members';
 
 export const dataConflicts = {
   writesLost: {
     cause:
-      'the cluster has lost writes that this member committed, probably because a member was started with --force-new-cluster or a disk was rolled back',
+      'this member committed entries that the cluster lacks, which may be client writes, probably because a member was started with --force-new-cluster or a disk was rolled back',
     actions: chooseHistory,
+  },
+  logForked: {
+    cause:
+      "this member's raft log has forked from the cluster's, probably because of --force-new-cluster; the cluster has every client write",
+    actions: (context) => [replaceMembers(context)],
   },
   dataDisputed: {
     cause:
@@ -45,18 +50,23 @@ function chooseHistory(context: ActionContext): Actions {
   const sources = nodes.map((node) => `--data-dir ${node}-data`).join(' ');
   const replace = forEachNode(context, 'member replace');
   return [
-    conditional(
-      "to keep those writes, and discard the cluster's later writes",
-      taskAction(
-        [],
-        `copy ${copies.join(' and ')}, following symlinks, then run`,
-        // Status 3 means that the snapshot was saved with warnings.
-        `${coordinator} snapshot save salvaged.db ${sources} || test $? = 3 && ${coordinator} restore salvaged.db`,
-      ),
+    taskAction(
+      [],
+      `save the data first, which changes nothing: copy ${copies.join(' and ')}, following symlinks, then run`,
+      `${coordinator} snapshot save salvaged.db ${sources}`,
     ),
     conditional(
-      'to continue without those writes',
-      hasQuorum ? commandAction(replace) : taskAction([], 'start the other members, then run', replace),
+      'to continue without those writes afterward',
+      hasQuorum
+        ? commandAction(replace, "keeps the cluster's data; salvaged.db still has the member's keys")
+        : taskAction([], 'start the other members, then run', replace),
+    ),
+    conditional(
+      'to keep those writes instead',
+      commandAction(
+        `${coordinator} restore salvaged.db`,
+        'discards everything that the cluster has written since the fork',
+      ),
     ),
   ];
 }

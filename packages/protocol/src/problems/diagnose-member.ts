@@ -36,8 +36,9 @@ export function diagnoseMember(member: MemberReport, cluster: ClusterContext): P
 
 /** Returns a finding for each wait that is not a symptom of another, in the order of the catalog. */
 export function classifyWaits(member: MemberReport, hasQuorum: boolean): MemberFinding[] {
+  const all = [...member.waits, ...impliedHostFaults(member, hasQuorum)];
   const findings = catalogIds.flatMap((id): MemberFinding[] => {
-    const waits = member.waits.filter((wait) => problemIdOf(wait, hasQuorum) === id);
+    const waits = all.filter((wait) => problemIdOf(wait, hasQuorum) === id);
     const [wait] = waits.toSorted((a, b) => Number(namesBlocker(b)) - Number(namesBlocker(a)));
     if (wait === undefined) return [];
     const { group } = problemCatalog[id];
@@ -46,6 +47,18 @@ export function classifyWaits(member: MemberReport, hasQuorum: boolean): MemberF
     return [{ id, group, severity, member, wait: { ...wait, evidence } }];
   });
   return findings.filter((finding, at) => !findings.slice(0, at).some((cause) => explains(cause, finding)));
+}
+
+/** A full or failing disk can make sound data look damaged, so it is listed before that symptom. */
+function impliedHostFaults({ waits, serves }: MemberReport, hasQuorum: boolean): WaitReason[] {
+  const ids = waits.map((wait) => problemIdOf(wait, hasQuorum));
+  if (serves || !ids.some((id) => id === 'dataDamaged' || id === 'etcdCrashing')) return [];
+  return waits.flatMap((wait) => {
+    const fault = { ...wait, rule: 'etcdCrashes', reason: wait.reason.replace(/; .*/s, '') };
+    if (wait.evidence?.hasBadBlock) return { ...fault, cause: 'diskFails' };
+    const isFull = wait.rule === 'lowDiskSpace' && !ids.includes('noSpaceForRepair');
+    return isFull ? { ...fault, cause: wait.cause ?? 'diskFull' } : [];
+  });
 }
 
 function namesBlocker({ rule, cause }: WaitReason): boolean {
@@ -72,7 +85,7 @@ function severityOf(
   member: MemberReport,
   hasQuorum: boolean,
 ): Severity {
-  if (group === 'conflict' && !member.serves) return 'critical';
+  if (group === 'conflict' && !member.serves && problemIdOf(wait) !== 'logForked') return 'critical';
   if (isFault({ group }) && !member.serves) return hasQuorum ? 'warning' : 'critical';
   return degradesCluster(wait, member.durations) ? conditionOf(wait).severity : 'note';
 }
@@ -129,8 +142,8 @@ function actionsOf(first: MemberFinding, all: readonly MemberFinding[], cluster:
 }
 
 function pathsOf({ member, wait: { evidence = {} } }: MemberFinding): string {
-  const { disk, log, mountPoint, override, remedy } = evidence;
-  return [member.dataDir, disk, log, mountPoint, override, remedy].join();
+  const { disk, log, mountPoint, override, remedy, etcdUser } = evidence;
+  return [member.dataDir, disk, log, mountPoint, override, remedy, etcdUser].join();
 }
 
 function detailOf(findings: readonly MemberFinding[]): string {

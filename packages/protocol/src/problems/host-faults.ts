@@ -7,6 +7,7 @@ import {
   type CatalogEntry,
   editTopology,
   freeDiskSpace,
+  freeMemory,
 } from './catalog-entry.js';
 
 export const hostFaults = {
@@ -22,8 +23,13 @@ export const hostFaults = {
     cause: 'the host does not have the address listed in the topology; it may be a clone of another host',
     isBrief: true,
     actions: (context) => [
-      taskAction(context.nodes, 'assign the previous address again; to list the current ones', 'ip address'),
+      taskAction(
+        context.nodes,
+        'unless another host has that address, assign it again; to list the current ones',
+        'ip address',
+      ),
       conditional('if the address has changed', editTopology(context, 'set the new address')),
+      conditional('if this host is a clone', taskAction([], 'follow docs/guides/nodes.md#add-a-clone')),
     ],
   },
   dnsFailure: {
@@ -49,9 +55,20 @@ export const hostFaults = {
   },
   diskErrors: {
     cause: 'the data directory cannot be read or written; a disk or mount may have failed',
-    actions: ({ hosts, dataDir }) => [
-      taskAction(hosts, 'repair or replace the disk or its mount', `ls -la ${dataDir}; dmesg | tail`),
+    actions: ({ hosts, dataDir, hasQuorum, recovery }) => [
+      taskAction(
+        hosts,
+        hasQuorum
+          ? 'repair or replace the disk or its mount'
+          : 'repair the disk or its mount, and keep its data, which may be the last copy',
+        `ls -la ${dataDir}; dmesg | tail`,
+      ),
+      ...(recovery === undefined ? [] : [conditional('if the errors persist', recovery)]),
     ],
+  },
+  outOfMemory: {
+    cause: 'the kernel has killed etcd, because the host or etcd.service ran out of memory',
+    actions: ({ nodes }) => [freeMemory(nodes)],
   },
   diskFull: { cause: 'the data disk is too full for etcd', actions: freeDiskSpace },
   noSpaceForRepair: {
@@ -71,10 +88,10 @@ export const hostFaults = {
   dataDirForbidden: {
     cause:
       'the etcd user cannot write to the data directory; file ownership, permissions or attributes have changed',
-    actions: ({ hosts, dataDir, path }) => [
+    actions: ({ hosts, dataDir, path, evidence }) => [
       hostCommand(
         hosts,
-        `chown etcd: ${dataDir} && chown -R etcd: ${dataDir}/member && chmod u+rwx ${dataDir} && chmod -R u+rwX ${dataDir}/member`,
+        `chown ${etcdUserOf(evidence)}: ${dataDir} && chown -R ${etcdUserOf(evidence)}: ${dataDir}/member && chmod u+rwx ${dataDir} && chmod -R u+rwX ${dataDir}/member`,
       ),
       conditional('if that is not permitted', hostCommand(hosts, `chattr -R -i ${dataDir}`)),
       conditional(
@@ -168,6 +185,10 @@ export const hostFaults = {
     ],
   },
 } satisfies Record<string, CatalogEntry>;
+
+function etcdUserOf({ etcdUser = 'etcd' }: ActionContext['evidence']): string {
+  return shellQuote(String(etcdUser));
+}
 
 function reissueCertificates({ coordinator }: ActionContext): Actions {
   return [commandAction(`${coordinator} bootstrap`, 'issues new certificates, and keeps the data')];

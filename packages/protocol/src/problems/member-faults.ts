@@ -106,7 +106,14 @@ export const memberFaults = {
   },
   etcdCrashing: {
     cause: 'etcd keeps exiting shortly after startup',
-    actions: (context) => [fixLoggedError(context)],
+    // systemd reports an OOM kill only with cgroup v2.
+    actions: (context) => [
+      fixLoggedError(context),
+      conditional(
+        'if it was killed without an error',
+        taskAction(context.nodes, 'check whether memory ran out', 'journalctl -k | grep -i oom'),
+      ),
+    ],
   },
   etcdHung: {
     cause: 'etcd is running but not responding',

@@ -146,7 +146,14 @@ export const nodeReports = {
   slowLeaderKept: {
     cause: 'the leader is slow, but its agent does not move leadership now',
     consequence: 'All writes are slow',
-    actions: ({ coordinator }) => [commandAction(`${coordinator} member move-leader`)],
+    actions: ({ coordinator, evidence }) => [
+      evidence.isFutile
+        ? taskAction(
+            [],
+            'fix the cause of the slowness, because another leader would be as slow; see docs/guides/slow.md',
+          )
+        : commandAction(`${coordinator} member move-leader`),
+    ],
   },
   maintenancePending: {
     cause: 'automatic compaction or defragmentation is due or running',

@@ -57,6 +57,7 @@ export const commandIncidents: readonly Incident<LoopbackSite>[] = [
   },
   {
     name: 'force-new-cluster',
+    alternative: /to keep those writes/,
     expected: degraded('writesLost', 'etcd0', 'etcd1'),
     open: defaultCluster,
     stage: forceLaggingMember,
@@ -147,7 +148,7 @@ async function forceLaggingMember(
     // A salvage needs etcd on the coordinator's host.
     return paste(`PATH=${dirname(etcd2.etcd)}:$PATH; ${command}`);
   };
-  return [{ hosts: [], task: /copy .* from etcd0 .* from etcd1/, perform }];
+  return [{ hosts: [], task: /copy .* from etcd0 .* from etcd1/, perform, isPreparation: true }];
 }
 
 /** Adds the option to the service until etcd serves. If etcd exited in between, the others could form a quorum again. */

@@ -152,7 +152,12 @@ export class DatabaseCheck {
     if (dataDir === undefined) return { kind: 'damaged', reason, override: '' };
     if (await this.isOverridden(dataDir)) return { kind: 'overridden', reason };
     const start = this.host.services.kind === 'systemd' ? ' && systemctl start --no-block etcd' : '';
-    return { kind: 'damaged', reason, override: `touch ${shellWord(damageOverrideFile(dataDir))}${start}` };
+    return {
+      kind: 'damaged',
+      reason,
+      override: `touch ${shellWord(damageOverrideFile(dataDir))}${start}`,
+      ...(verdict.hasBadBlock && { hasBadBlock: true }),
+    };
   }
 
   /** Forgets the verdict, because the data has been moved aside. */

@@ -219,7 +219,12 @@ export async function exitFacts(
   const isCorrupt = (run: ProcessExit) => run.kind === 'known' && isCorruption(run.code);
   return {
     corruptInARow: countWhile(runs, isCorrupt),
-    unexplained: countWhile(runs, (run) => run.kind === 'unknown' || isCorrupt(run)),
+    // A damaged length in the WAL can also exhaust the memory.
+    unexplained: countWhile(
+      runs,
+      (run) =>
+        run.kind === 'unknown' || isCorrupt(run) || (run.kind === 'known' && run.code === 'outOfMemory'),
+    ),
     code: last.kind === 'known' ? last.code : '',
     ...(last.kind === 'running' && before?.kind === 'known' && { previousCode: before.code }),
     // If etcd was killed or has only just started, the last log line is not an exit reason, so omit it.

@@ -9,6 +9,7 @@ import * as z from 'zod';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { StateFile } from '../../../host/state/state-file.js';
 import type { StoredIdentity } from '../../../host/state/store.js';
+import { sampleLastWrite } from '../../../member/data/log-entry.js';
 import type { LogComparison, LogVerdict } from '../../plan/observed-state.js';
 import type { ClusterObservation, EndpointObservation } from '../cluster/observe-cluster.js';
 import type { WalEndPosition } from './local-facts.js';
@@ -21,6 +22,8 @@ const findingSchema = z.object({
   memberId: z.string(),
   commit: z.int(),
   why: z.string(),
+  /** Unset until a peer has responded. */
+  hasNoWrites: z.boolean().optional(),
 });
 type Finding = z.infer<typeof findingSchema>;
 
@@ -96,14 +99,45 @@ export class LostWritesCheck {
     const { clusterId } = spec.cluster;
     const known = this.finding ?? (await this.file.read());
     if (known?.clusterId === clusterId && known.memberId === memberId && known.commit === commit)
-      return this.lost(known.why);
+      return this.record(known, spec, end, cluster);
     if (commit === 0) return { kind: 'noEntries' };
     if (cluster === undefined) return { kind: 'silent' };
     const verdict = await this.compare(spec, end, cluster);
     if (verdict.kind !== 'lost') return verdict;
-    this.finding = { clusterId, memberId, commit, why: verdict.why };
-    await this.file.save(this.finding).catch(ignoreErrors(FileError));
-    return verdict;
+    return this.record({ clusterId, memberId, commit, why: verdict.why }, spec, end, cluster);
+  }
+
+  private async record(
+    finding: Finding,
+    spec: MemberSpec,
+    end: WalEnd,
+    cluster: ServingCluster | undefined,
+  ): Promise<LogVerdict> {
+    await this.save(finding);
+    const hasNoWrites =
+      finding.hasNoWrites ?? (cluster && (await this.hasNoUniqueWrites(spec, end, cluster)));
+    if (hasNoWrites !== finding.hasNoWrites) await this.save({ ...finding, hasNoWrites });
+    return { ...this.lost(finding.why), ...(hasNoWrites && { hasNoWrites }) };
+  }
+
+  private async save(finding: Finding): Promise<void> {
+    if (finding === this.finding) return;
+    this.finding = finding;
+    await this.file.save(finding).catch(ignoreErrors(FileError));
+  }
+
+  /** The result changes only the advice. Returns undefined if no peer responds. */
+  private async hasNoUniqueWrites(
+    spec: MemberSpec,
+    { position }: WalEnd,
+    { identity, observation }: ServingCluster,
+  ): Promise<boolean | undefined> {
+    const peers = agentsOf(servingPeers(spec, observation), spec, observation);
+    if (peers.length === 0 || position === undefined) return undefined;
+    const sample = await sampleLastWrite(this.host.files, spec.etcd.dataDir, Number(position.index));
+    if (sample === undefined) return false;
+    const digests = await this.queryPeers(peers, identity, sample.index);
+    return digests.length === 0 ? undefined : digests.includes(sample.digest);
   }
 
   private async compare(
@@ -117,9 +151,7 @@ export class LostWritesCheck {
       return this.lost(
         `this member committed raft index ${commit}, but the cluster had only reached ${reached}`,
       );
-    const peers = spec.agents.filter(
-      ({ name }) => serving.some(({ node }) => node === name) && isAgentUp(name, observation),
-    );
+    const peers = agentsOf(serving, spec, observation);
     if (peers.length === 0) return { kind: 'silent' };
     let hasAllData = true;
     for (const { index, digest, hasData } of samples) {
@@ -144,7 +176,9 @@ export class LostWritesCheck {
     index: number,
   ): Promise<(string | null)[]> {
     const responses = await Promise.allSettled(
-      peers.map((peer) => ignoreUnknownMethod(this.host.peers.logEntry(peer, identity, index, peerMsMax))),
+      peers.map(async (peer) =>
+        ignoreUnknownMethod(this.host.peers.logEntry(peer, identity, index, peerMsMax)),
+      ),
     );
     return responses.flatMap((each) => (each.status === 'fulfilled' ? [each.value ?? null] : []));
   }
@@ -166,6 +200,16 @@ function servingPeers(spec: MemberSpec, { endpoints }: ClusterObservation): Endp
   return endpoints.filter(
     ({ node, list, status }) =>
       node !== spec.node && list !== undefined && status?.clusterId === spec.cluster.clusterId,
+  );
+}
+
+function agentsOf(
+  members: readonly EndpointObservation[],
+  { agents }: MemberSpec,
+  observation: ClusterObservation,
+): MemberSpec['agents'] {
+  return agents.filter(
+    ({ name }) => members.some(({ node }) => node === name) && isAgentUp(name, observation),
   );
 }
 

@@ -4,7 +4,7 @@ import { type ServiceState, shellWord } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import type { CrashFacts, ExitFacts, LocalEtcdState, ServiceFacts } from '../../plan/observed-state.js';
-import { crashFacts, noCrashes, serviceFacts } from './local-facts.js';
+import { crashFacts, exitFacts, noCrashes, serviceFacts } from './local-facts.js';
 import { RecentExits } from './recent-exits.js';
 
 /** A start counts as successful once etcd has been up for this long and is responding. */
@@ -24,6 +24,8 @@ export class ServiceHistory {
   private crashes = noCrashes;
   /** When this agent noticed each recent crash. Unlike `crashes`, this survives a recovery. */
   private crashTimes: number[] = [];
+  private outOfMemoryMs = Number.NEGATIVE_INFINITY;
+  private isStartRequested = false;
   private readonly recentExits: RecentExits;
 
   /** PID of the local etcd process that last responded. */
@@ -35,13 +37,13 @@ export class ServiceHistory {
 
   async observe(state: ServiceState, { etcd, memberId }: MemberSpec, nowMs: number): Promise<ServiceFacts> {
     const pid = 'pid' in state ? state.pid : undefined;
-    const { clock, services, paths } = this.host;
+    const { clock, services, paths, config } = this.host;
     // An explicit start resets `exitsInARow`, so a planned restart does not count.
     const hasExited = this.state?.pid !== undefined && this.state.pid !== pid;
     // A stop does not reset it, and leaves the unit failed if etcd has to be killed.
     const wasStopped = this.state?.kind === 'deactivating';
     if (hasExited && !wasStopped && 'exitsInARow' in state && (state.exitsInARow ?? 0) > 0)
-      this.crashTimes.push(nowMs);
+      this.noteCrash(nowMs);
     this.crashTimes = this.crashTimes.filter((atMs) => nowMs - atMs < recentCrashMs);
     if (this.state === undefined || this.state.kind !== state.kind || this.state.pid !== pid)
       this.state = { kind: state.kind, pid, sinceMs: nowMs };
@@ -58,8 +60,12 @@ export class ServiceHistory {
     // The unit has Type=notify, so systemd knows that etcd has served even if this agent started later.
     const wasReady = services.kind === 'systemd' && state.kind === 'active';
     const override = `echo >${shellWord(paths.diskVerified)} && systemctl start --no-block etcd`;
+    this.isStartRequested =
+      service.isStartWaiting === true || (this.isStartRequested && state.kind === 'activating');
     return {
       ...service,
+      ...(this.isStartRequested && pid !== undefined && { isStartShared: true }),
+      ...(config.etcdUser && config.etcdUser !== 'etcd' && { user: config.etcdUser }),
       hasServed: wasReady || (pid !== undefined && pid === this.servingPid),
       ...(services.kind === 'systemd' && { override }),
     };
@@ -84,7 +90,11 @@ export class ServiceHistory {
   }
 
   exitsAndCrashes(): { readonly exits: ExitFacts; readonly crashes: CrashFacts } {
-    return { exits: this.recentExits.facts(), crashes: { ...this.crashes, recent: this.crashTimes.length } };
+    const wasOutOfMemory = this.crashTimes.includes(this.outOfMemoryMs);
+    return {
+      exits: this.recentExits.facts(),
+      crashes: { ...this.crashes, recent: this.crashTimes.length, ...(wasOutOfMemory && { wasOutOfMemory }) },
+    };
   }
 
   /**
@@ -104,5 +114,14 @@ export class ServiceHistory {
   forgetData(): Promise<void> {
     this.crashTimes = [];
     return this.recentExits.forgetData();
+  }
+
+  /** systemd may restart etcd between two observations, so only the journal still has the cause. */
+  private noteCrash(nowMs: number): void {
+    this.crashTimes.push(nowMs);
+    if (this.host.services.kind !== 'systemd') return;
+    void exitFacts(this.host, '').then(({ code, previousCode = code }) => {
+      if (previousCode === 'outOfMemory') this.outOfMemoryMs = nowMs;
+    });
   }
 }

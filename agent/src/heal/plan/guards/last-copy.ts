@@ -55,7 +55,7 @@ export function guardLastCopy(observed: ObservedState): GuardResult {
 /** States what an operator gives up by replacing this member, if it has another history than the cluster. */
 export function describeLoss(observed: ObservedState): string | undefined {
   const log = localLog(observed);
-  if (log.kind === 'lost')
+  if (log.kind === 'lost' && !log.hasNoWrites)
     return `the cluster continues without acknowledged writes that this member has (${log.why}); ${kept}`;
   if (!hasOtherKeys(observed)) return undefined;
   return `the members have different keys, and the cluster continues without this member's version; ${kept}`;

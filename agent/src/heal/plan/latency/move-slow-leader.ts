@@ -40,8 +40,14 @@ export function moveSlowLeaderRule(observed: ObservedState): HealOutcome {
   if (slow === null || delayMs === null || !isLeader || transfer === undefined) return noAction;
   if (voterCount(observed) === 1) return noAction;
   const why = formatSlowness(localNode.node, slow);
+  const isAsSlow = ({ latency: peer }: (typeof latency.peers)[number]) =>
+    peer.slow !== null || (peer.delayMs ?? 0) * speedupMin > delayMs;
+  const isFutile = slow.cause === 'load' || (latency.peers.length > 0 && latency.peers.every(isAsSlow));
   const stays = (reason: string) =>
-    reportOutcome('moveSlowLeader', `${localNode.node} remains the leader: ${reason}`, { delayMs });
+    reportOutcome('moveSlowLeader', `${localNode.node} remains the leader: ${reason}`, {
+      delayMs,
+      ...(isFutile && { isFutile }),
+    });
   if (observed.policy.moveSlowLeader === false) return stays('healing.moveSlowLeader is false');
   if (slow.cause === 'load') return stays('its load would move to the next leader');
   // The verdict outlasts a recovery by a few samples, and slow reads alone do not show that the others are faster.

@@ -294,6 +294,8 @@ describe('a repair in progress', () => {
       expectWaiting(joining({ ...late, durations: { nameCame: 1 } }), /waiting for member/);
       const restarted = { ...serving.service, ineffectiveRestarts: 1 };
       expectWaiting(joining({ ...late, durations, service: restarted }), /waiting for member/);
+      const requested = { ...serving.service, isStartShared: true } as const;
+      expectWaiting(joining({ ...late, durations, service: requested }), /waiting for member/);
       const busy = { ...serving.service, hasResponded: true };
       expectWaiting(joining({ ...late, durations, service: busy }), /waiting for member/);
       const fewer = cluster([0, 1], [0], { members: list, local: everywhere });

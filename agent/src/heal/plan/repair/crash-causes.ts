@@ -10,6 +10,7 @@ import { lacksInodes } from './disk-rules.js';
 
 export const crashCauses: Readonly<Record<OtherExitCause, WaitCause>> = {
   ioError: 'diskFails',
+  outOfMemory: 'outOfMemory',
   noSpace: 'diskFull',
   readOnly: 'diskReadOnly',
   permission: 'forbidden',
@@ -39,9 +40,9 @@ export function crashCause(observed: ObservedState): WaitCause {
 }
 
 /**
- * Returns the command for viewing the etcd log, which the coordinator includes in its advice. The command is omitted if
- * etcd logs to the systemd journal.
+ * Returns the log command and etcd's user, which the advice includes. Each is omitted if it is the default.
  */
 export function logCommandEvidence({ service }: ObservedState): DecisionEvidence {
-  return service.logCommand === undefined ? {} : { log: service.logCommand };
+  const { logCommand, user } = service;
+  return { ...(logCommand && { log: logCommand }), ...(user && { etcdUser: user }) };
 }

@@ -12,6 +12,7 @@ export function damagedDatabaseRule({ database, service }: ObservedState): HealO
   if (!isStopped({ service })) return reportOutcome('damagedDatabase', database.reason);
   return reportOutcome('damagedDatabase', damageRefusal(database), {
     override: database.override.slice(0, 500),
+    ...(database.hasBadBlock && { hasBadBlock: true }),
   });
 }
 
@@ -33,6 +34,10 @@ export function writesLostRule(observed: ObservedState): HealOutcome {
   // Removed members could otherwise form a second quorum each time that they restart.
   if (durations.removed !== undefined && !isStopped(observed))
     return stepOutcome('writesLost', { kind: 'stopEtcd' }, log.why);
+  if (log.hasNoWrites && cluster.kind === 'known')
+    return blockOutcome('writesLost', `${log.why}; no client wrote to this member after that fork`, {
+      hasNoWrites: true,
+    });
   const reason = `${log.why}; etcd is not started, because it may have the only copy of acknowledged writes`;
   // With a quorum, an operator replaces the member or restores its data, so only an outage needs the override.
   return blockOutcome('writesLost', cluster.kind === 'known' ? reason : damageRefusal({ ...log, reason }));

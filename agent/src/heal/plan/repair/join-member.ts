@@ -133,6 +133,8 @@ function startsLate(
   cluster: KnownClusterFacts,
   newId: MemberId,
 ): string | undefined {
+  // The restart would make the operator's systemctl command fail.
+  if (service.isStartShared) return undefined;
   const isLate =
     (durations.nameCame ?? 0) >= nameMsMax && service.ineffectiveRestarts === 0 && !service.hasResponded;
   return isLate && guardQuorumWithout(cluster, newId).ok
