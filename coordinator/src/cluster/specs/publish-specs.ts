@@ -4,13 +4,19 @@
  * agents that missed the last update.
  */
 
-import { ignoreUnknownMethod, type MemberSpec } from '@etcd-agent/protocol';
+import { hasCapability, ignoreUnknownMethod, type MemberSpec } from '@etcd-agent/protocol';
 import { suggestedApplyCommand, suggestedStageCommand } from '../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { currentEtcdVersion } from '../agents/etcd-versions.js';
-import { type AgentResponses, type FailedAgent, queryAgents } from '../agents/query-agents.js';
+import {
+  type AgentResponses,
+  agentFeatureLevel,
+  type FailedAgent,
+  queryAgents,
+} from '../agents/query-agents.js';
 import type { AgentConnections } from '../link/connect.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { enrolledNodes } from '../link/node-records.js';
@@ -19,7 +25,8 @@ import { saveClusterRecord } from '../record/cluster-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../record/open-cluster.js';
 import { syncRevocations } from '../revocation/revocation.js';
 import { sendMissingSecrets } from '../secrets/send-missing-secrets.js';
-import { memberSpecs, specDigests } from './specs.js';
+import { compareSpecs, type MissedChange } from './missed-changes.js';
+import { memberSpecs, type SpecInputs, specDigests } from './specs.js';
 
 export interface PublishSpecsResult {
   /** The cluster record as saved on disk. */
@@ -52,10 +59,14 @@ export async function publishSpecs(
     given.underWay === undefined
       ? { ...given, etcdVersion: await currentEtcdVersion(connections, desired, given) }
       : given;
-  const inputs = await specInputs(cluster, record);
-  const digests = specDigests(inputs);
-  const isNew = digests.specsSha256 !== record.specsSha256;
-  const next = isNew ? { ...record, ...digests, generation: record.generation + 1 } : record;
+  const unpinned = await specInputs(cluster, record);
+  const isNew = specDigests(unpinned).specsSha256 !== record.specsSha256;
+  const inputs = isNew
+    ? { ...unpinned, record: await withKeyPins(cluster, record, connections.links) }
+    : unpinned;
+  const next = isNew
+    ? { ...inputs.record, ...specDigests(inputs), generation: record.generation + 1 }
+    : record;
   if (isNew) await saveClusterRecord(state, next, 'next');
   const specs = memberSpecs(inputs, next.generation);
   const responses: AgentResponses<unknown> = await queryAgents(connections, async (link) => {
@@ -72,6 +83,38 @@ export async function publishSpecs(
     updated: responses.responded.map(({ nodeAddress }) => nodeAddress.name),
     missed: responses.unreachable,
   };
+}
+
+/** Pins the agents' keys once all agents support that. A host that is reverted to before a renewal then accepts its peers. */
+export async function withKeyPins<Pinned extends SpecInputs['record']>(
+  { nodeAddresses }: Cluster,
+  record: Pinned,
+  links: readonly NodeLink[],
+): Promise<Pinned> {
+  const isConnected = ({ name }: NodeAddress) => links.some(({ nodeAddress }) => nodeAddress.name === name);
+  if (record.pinsKeys || record.underWay || !desiredNodes(nodeAddresses, record).every(isConnected))
+    return record;
+  const { responded } = await queryAgents({ links, failures: [] }, agentFeatureLevel);
+  const supporting = responded.filter(({ value }) => hasCapability(value, 'keyPins'));
+  return supporting.length === links.length ? { ...record, pinsKeys: true } : record;
+}
+
+/** Describes what the agents with these specs have missed. A missed restore is not included. */
+export async function findMissedChanges(
+  cluster: Cluster,
+  record: ClusterRecord | undefined,
+  olderSpecs: readonly MemberSpec[],
+): Promise<MissedChange[]> {
+  if (!isSettled(record) || olderSpecs.length === 0) return [];
+  const current = memberSpecs(await specInputs(cluster, record), record.generation);
+  return current.flatMap((spec) => {
+    const older = olderSpecs.find(({ node }) => node === spec.node);
+    const isOutdated =
+      older?.cluster.bootstrapId === record.bootstrapId &&
+      older.generation < record.generation &&
+      older.hold === undefined;
+    return isOutdated ? compareSpecs(older, spec) : [];
+  });
 }
 
 /** Returns the members whose agents have lost their spec. `publishSpecs` sends it again. */

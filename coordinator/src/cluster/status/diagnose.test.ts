@@ -52,7 +52,7 @@ describe('the cause hides its symptoms, and has the first step', () => {
       'a stopped agent',
       { n2: { failure: 'refused' } },
       ['agentDown n2'],
-      /^on n2: systemctl start etcd-agent\nif it is running[^\n]*$/,
+      /^on n2: systemctl start etcd-agent\nif it does not start.*\nif it is running[^\n]*$/,
     ],
     [
       'dropped large packets',
@@ -181,7 +181,7 @@ describe('the cause hides its symptoms, and has the first step', () => {
       'lost writes',
       { n0: failed('writesLost'), n1: failed('writesLost') },
       ['writesLost n0 n1'],
-      /--data-dir n0-data --data-dir n1-data.*replace n0 && coordinator member replace n1$/s,
+      /^save the data first.*--data-dir n0-data --data-dir n1-data\n.*replace n0 && coordinator member replace n1 .*\n.*restore salvaged.db +# discards/,
     ],
     [
       'a failed link to the leader',
@@ -468,8 +468,8 @@ test('if etcd denies the agent access, the suggested etcdctl commands match the 
 test('a crash is explained with the log command that the agent reports, or with journalctl', () => {
   const steps = (evidence = {}) =>
     stepsOf({ n0: { etcd: 'silent', waits: [waitOf('etcdCrashes/startsFail', evidence)] } });
-  expect(steps({ log: 'tail etcd.log' })).toMatch(/: tail etcd.log$/);
-  expect(steps()).toMatch(/: journalctl -u etcd -n 50$/);
+  expect(steps({ log: 'tail etcd.log' })).toMatch(/: tail etcd.log$/m);
+  expect(steps()).toMatch(/: journalctl -u etcd -n 50$/m);
   const seen = [
     { what: 'crashes', text: 'etcd crashed twice' },
     { what: 'logCommand', text: 'tail etcd.log' },

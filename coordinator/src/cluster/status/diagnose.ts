@@ -14,6 +14,7 @@ import {
   shouldResumeFirst,
 } from './findings/changes.js';
 import { findHealingNotes } from './findings/healing.js';
+import { findOutdatedNodes } from './findings/missed-change.js';
 import { findNodeProblems } from './findings/nodes.js';
 import { findPrecondition } from './findings/preconditions.js';
 import type { ClusterProblem } from './findings/problem-ids.js';
@@ -21,6 +22,7 @@ import { findSecurityProblems, findTlsFailures } from './findings/security.js';
 import { findStateDamage, findStateDirNotes } from './findings/state-dir.js';
 import { findQuotaProblems, findRejectedWrites } from './findings/storage.js';
 import type { ClusterStatusInputs } from './gather.js';
+import { leastLossFirst, withQuorumWarnings } from './step-risks.js';
 
 export interface Diagnosis extends ClusterSummary {
   readonly verdict: Verdict;
@@ -34,7 +36,7 @@ export function diagnose(facts: ClusterStatusInputs): Diagnosis {
   const summary = clusterSummary(facts);
   // The damage may be the cause of any other problem.
   const problems = [...findStateDamage(summary), ...findProblems(summary)].map((problem) =>
-    afterRunningCommand(problem, summary),
+    afterRunningCommand(withQuorumWarnings(problem, summary), summary),
   );
   const isDegraded = problems.some(({ severity }) => severity !== 'note');
   const exit = summary.availability === 'ok' && isDegraded ? 'degraded' : summary.availability;
@@ -63,9 +65,11 @@ function findProblems(summary: ClusterSummary): ClusterProblem[] {
   return sortBySeverity([
     ...(resumesFirst ? unfinished : []),
     ...rejectedWrites,
-    ...starts,
-    ...hosts,
-    ...manual.filter((problem) => !starts.includes(problem)),
+    ...findOutdatedNodes(summary),
+    ...leastLossFirst(
+      [...starts, ...hosts, ...manual.filter((problem) => !starts.includes(problem))],
+      summary,
+    ),
     ...(resumesFirst ? [] : unfinished),
     ...findTlsFailures(summary),
     ...members.filter(isAutomatic),

@@ -4,6 +4,7 @@ import { isConnectFailure } from '@etcd-agent/etcd';
 import { certificateSha256, splitCertificates } from '@etcd-agent/pki';
 import { ignoreErrors } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
+import { Failure } from '../../base/failure.js';
 import { runningCommand } from '../../store/audit/audit-log.js';
 import { exposedKeyFiles, readAdminCredentials } from '../../store/ca/authority.js';
 import { type CertificateRow, certificateRowOf } from '../../store/ca/ledger/certificate-row.js';
@@ -26,6 +27,8 @@ import { desiredNodes, readLostClusterRecord } from '../record/bootstrapped-reco
 import { type Cluster, readClusterRecord } from '../record/open-cluster.js';
 import type { UnfinishedOperation } from '../record/unfinished-restore.js';
 import { describeUnfinishedOperation } from '../record/unfinished-restore.js';
+import type { MissedChange } from '../specs/missed-changes.js';
+import { findMissedChanges } from '../specs/publish-specs.js';
 import { checkStateDir } from '../state-check/check-state.js';
 import { gatherSnapshotScheduleHistory, gatherUploadFacts } from './backups/gather-uploads.js';
 import type { SnapshotScheduleHistory } from './backups/scheduled-snapshots.js';
@@ -58,6 +61,7 @@ export interface ClusterStatusInputs {
   readonly unfinished: UnfinishedChange | undefined;
   readonly operation: UnfinishedOperation | undefined;
   readonly stateDir?: StateDirFacts;
+  readonly missedChanges?: readonly MissedChange[] | undefined;
   readonly authDrift?: AuthDrift | undefined;
   readonly v2?: HardeningFacts['v2'];
   /** Undefined if scheduled snapshots cannot be overdue. */
@@ -118,6 +122,10 @@ export async function gatherClusterFacts(
     coordinatorVersion: version,
     agentReads: await readThroughAgents(cluster, observed, agents),
     runningCommand: (await runningCommand(cluster.state))?.replace(/^coordinator /, ''),
+    // A damaged or missing node record has its own problem.
+    missedChanges: await findMissedChanges(cluster, record, agents.olderSpecs).catch(
+      ignoreErrors(Failure, RangeError),
+    ),
     authDrift: await recent('auth', () => detectAuthDrift(cluster, record)),
     scheduleHistory: await recent(`schedule ${views.map(({ node }) => node).join()}`, () =>
       gatherSnapshotScheduleHistory(cluster, record, views),

@@ -5,6 +5,8 @@ import {
   conditions,
   degradesCluster,
   nodesWithRepeatedOutages,
+  problemCatalog,
+  problemIdOf,
   type WaitReason,
 } from '@etcd-agent/protocol';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
@@ -100,4 +102,8 @@ export function degradingConditions({ name, waits, report, isVoter }: NodeState)
     ...found,
     { node: name, name: 'specLost', severity, reason: 'the agent has no member configuration' },
   ];
+}
+
+export function hasHostFault({ waits }: NodeState): boolean {
+  return waits.some((wait) => problemCatalog[problemIdOf(wait)].group === 'host');
 }

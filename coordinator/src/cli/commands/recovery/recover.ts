@@ -3,10 +3,17 @@
  * alternative.
  */
 
+import { ignoreErrors } from '@etcd-agent/platform';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
+import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
+import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import { diagnose } from '../../../cluster/status/diagnose.js';
+import type { ClusterProblem } from '../../../cluster/status/findings/problem-ids.js';
+import { gatherStatus } from '../../../cluster/status/gather.js';
+import { losesWrites } from '../../../cluster/status/step-risks.js';
 import { stopWatchersWarning } from '../../../operations/recovery/from-snapshot/plan/revisions.js';
 import { fetchSurvivorSnapshots } from '../../../operations/recovery/lost-quorum/fetch-survivors.js';
 import { gradeRecovery } from '../../../operations/recovery/lost-quorum/plan/recovery-grade.js';
@@ -39,7 +46,7 @@ export async function recoverHandler(
   const { cluster, source } = observed;
   const { name } = cluster.topology;
   if (!('takePart' in plan)) {
-    const { notes = [], ...view } = recoveryRefusedView(name, plan);
+    const { notes = [], ...view } = recoveryRefusedView(name, plan, await findCauses(context, cluster));
     return { ...view, notes: [...source.warnings.map((warning) => `warning: ${warning}`), ...notes] };
   }
   if (outcome.kind !== 'done') {
@@ -66,4 +73,13 @@ export async function recoverHandler(
   const { notes = [], ...view } = gradedResultView(restoredClusterView(cluster, outcome.result), grade);
   const copies = await fetchSurvivorSnapshots(context, cluster, id);
   return { ...view, notes: [...survivorSnapshotNotes(copies), ...notes] };
+}
+
+/** Returns the problems of `status` whose step loses nothing. A failed diagnosis must not hide the refusal. */
+async function findCauses({ progress }: CommandContext, cluster: Cluster): Promise<ClusterProblem[]> {
+  const facts = await progress.phase('Diagnose the cluster', () =>
+    gatherStatus(cluster).catch(ignoreErrors(Failure)),
+  );
+  const problems = facts === undefined ? [] : diagnose(facts).problems;
+  return problems.filter(({ severity, action }) => severity === 'critical' && !losesWrites(action));
 }

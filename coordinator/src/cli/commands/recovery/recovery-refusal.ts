@@ -1,11 +1,14 @@
 /** Explains why `recover` refused to run. Also formats the recovery plan for JSON and YAML output. */
 
+import { problemLines } from '@etcd-agent/protocol';
 import { readdressAdvice } from '../../../base/advice/advice.js';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { restoreCopiesAdvice } from '../../../base/advice/salvage-copies.js';
 import { coordinator, rerunCommand } from '../../../base/advice/suggested-commands.js';
 import type { CommandView } from '../../../base/view.js';
+import type { ClusterProblem } from '../../../cluster/status/findings/problem-ids.js';
+import { losesWrites } from '../../../cluster/status/step-risks.js';
 import { describeDataLoss } from '../../../operations/recovery/lost-quorum/plan/data-loss.js';
 import type {
   ObservedDisks,
@@ -18,11 +21,30 @@ import type { RecoveryReport } from '../../../operations/recovery/lost-quorum/pl
 import { chosenNode } from '../../../operations/recovery/lost-quorum/plan/steps.js';
 import { survivorTable } from './recover-view.js';
 
-/** Explains why recovery was refused and what to do instead. */
+/**
+ * Explains why recovery was refused and what to do instead.
+ * @param problems the diagnosis of `status`
+ */
 export function recoveryRefusedView(
   cluster: string,
   plan: Exclude<RecoveryReport, RecoveryPlan>,
+  problems: readonly ClusterProblem[] = [],
 ): CommandView {
+  const { notes = [], ...view } = describeRefusal(cluster, plan);
+  if (problems.length === 0 || (plan.kind === 'start' && plan.fork !== undefined)) return { ...view, notes };
+  // The refusal of a start has no step of its own. The others end with the step that loses data.
+  const own = plan.kind === 'start' ? [] : notes;
+  const diagnosis = problems.flatMap((problem) =>
+    problemLines({ ...problem, alternatives: problem.alternatives.filter((each) => !losesWrites(each)) }),
+  );
+  return {
+    ...view,
+    document: view.document && { ...view.document, problems },
+    notes: [...diagnosis, ...own],
+  };
+}
+
+function describeRefusal(cluster: string, plan: Exclude<RecoveryReport, RecoveryPlan>): CommandView {
   switch (plan.kind) {
     case 'start':
       return {
@@ -86,7 +108,7 @@ function startText(
   return [
     `Cluster ${cluster} lost its quorum, but the data is intact on ${intact.length} of ${voters.length} voters (${names}).`,
     allRun
-      ? 'These members are running but cannot elect a leader. Check connectivity between their peer ports.'
+      ? 'These members are running but cannot elect a leader. A recovery would lose writes unnecessarily.'
       : 'Start these members to restore the cluster with no data loss. A recovery would lose writes unnecessarily.',
   ].join('\n');
 }

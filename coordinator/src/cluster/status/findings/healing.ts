@@ -1,6 +1,13 @@
 /** Notes on self-healing and the webhook. None of them degrades the cluster. */
 
-import { conditional, editTopology, formatDuration, problemOf, taskAction } from '@etcd-agent/protocol';
+import {
+  conditional,
+  editTopology,
+  formatDuration,
+  freeMemory,
+  problemOf,
+  taskAction,
+} from '@etcd-agent/protocol';
 import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
@@ -14,7 +21,9 @@ export function findHealingNotes(summary: ClusterSummary): ClusterProblem[] {
 
 export function recentCrashes({ healing }: ClusterSummary): { node: string; reason: string }[] {
   return healing.flatMap(({ node, seen }) =>
-    seen.filter(({ what }) => what === 'crashes').map(({ text }) => ({ node, reason: text })),
+    seen
+      .filter(({ what }) => what === 'crashes' || what === 'outOfMemory')
+      .map(({ text }) => ({ node, reason: text })),
   );
 }
 
@@ -23,14 +32,22 @@ function findCrashes(summary: ClusterSummary): ClusterProblem[] {
     summary.nodes.some(({ name, serves }) => name === node && serves),
   );
   if (crashes.length === 0) return [];
-  const hosts = crashes.map(({ node }) => node);
+  const hosts = [...new Set(crashes.map(({ node }) => node))];
+  const killed = summary.healing
+    .filter(({ seen }) => seen.some(({ what }) => what === 'outOfMemory'))
+    .map(({ node }) => node);
   return [
     problemOf('recentCrashes', {
       nodes: hosts,
       severity: 'note',
       cause: [...new Set(crashes.map(({ reason }) => reason))].join('; '),
       consequence: 'It is running again',
-      actions: [conditional('unless you have fixed the cause', fixLoggedErrorOn(hosts, summary))],
+      actions: [
+        conditional(
+          'unless you have fixed the cause',
+          killed.length > 0 ? freeMemory(killed) : fixLoggedErrorOn(hosts, summary),
+        ),
+      ],
     }),
   ];
 }

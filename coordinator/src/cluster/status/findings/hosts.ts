@@ -15,7 +15,7 @@ import { manualOrConvergeAdvice, suggestedApplyCommand } from '../../../base/adv
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { reenrolAdvice } from '../../link/dial-error.js';
 import { type ClusterSummary, namesOf } from '../cluster-summary.js';
-import type { NodeState } from '../node-states.js';
+import { hasHostFault, type NodeState } from '../node-states.js';
 import { advisedActions } from './actions.js';
 import { isAgentPortBlocked, isHostDown, isReinstalled, type Outage } from './outage.js';
 import type { ClusterProblem } from './problem-ids.js';
@@ -67,7 +67,13 @@ const descriptions = {
   }),
   agentDown: (nodes: Nodes): Description => ({
     cause: 'etcd-agent is not running, but etcd is',
-    actions: startAgents(nodes),
+    actions: [
+      ...startAgents(nodes),
+      conditional(
+        'if it is running',
+        taskAction(namesOf(nodes), `open port ${nodes[0].agentPort} to this host`),
+      ),
+    ],
   }),
 };
 
@@ -101,7 +107,8 @@ function hostProblemId(
   { availability, nodes, record, facts }: ClusterSummary,
 ): HostProblemId | undefined {
   const { failure, reachedBy } = node;
-  if (failure === undefined || node.waits.some(({ rule }) => rule === 'diskStalled')) return undefined;
+  // An agent that cannot observe its host still reports the host's fault.
+  if (failure === undefined || hasHostFault(node)) return undefined;
   if (failure.kind === 'stateDamaged')
     return facts.stateDir?.damage === undefined ? 'agentRejected' : undefined;
   if (failure.kind === 'unresolved') return 'agentUnreachable';
@@ -128,7 +135,7 @@ function describeHostDown(nodes: Nodes, { ifHostsAreLost }: Outage): Description
   if (nodes.every(({ failure }) => failure?.kind === 'refused'))
     return {
       cause: 'the host is up, but etcd-agent is not running and etcd does not respond',
-      actions: [startAgents(nodes)[0], ...alternatives],
+      actions: [...startAgents(nodes), ...alternatives],
     };
   const isDisputed = nodes.some(({ reachedBy }) => reachedBy.length > 0);
   return {
@@ -143,7 +150,14 @@ function startAgents(nodes: Nodes): Actions {
   const hosts = namesOf(nodes);
   return [
     hostCommand(hosts, 'systemctl start etcd-agent'),
-    conditional('if it is running', taskAction(hosts, `open port ${nodes[0].agentPort} to this host`)),
+    conditional(
+      'if it does not start',
+      taskAction(
+        hosts,
+        'look for a full or read-only disk',
+        'journalctl -u etcd-agent -n 5; df --output=avail,iavail /var/lib/etcd-agent',
+      ),
+    ),
   ];
 }
 

@@ -17,6 +17,7 @@ export const coordinatorProblemIds = [
   'nodeUnconfigured',
   'writesFail',
   'quotaMissed',
+  'changeMissed',
   'notBootstrapped',
   'adoptionUnfinished',
   'rebuildUnfinished',

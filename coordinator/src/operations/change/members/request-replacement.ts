@@ -2,6 +2,7 @@
  * Asks a node's agent to replace its member. If the operator previously removed the node, also allows the node to
  * rejoin.
  */
+
 import { isOlderMinor, parseEtcdVersion, skipsMinor } from '@etcd-agent/etcd';
 import { observeUntil } from '@etcd-agent/platform';
 import type {
@@ -11,7 +12,9 @@ import type {
   RpcResult,
   SlownessDiagnosis,
 } from '@etcd-agent/protocol';
+import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { rerunToResumeAdvice } from '../../../base/advice/retry.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { rerunCommand } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
@@ -19,10 +22,13 @@ import { system } from '../../../base/system.js';
 import { withAgent, withAgents } from '../../../cluster/agents/query-agents.js';
 import { queryLatencies } from '../../../cluster/agents/query-latencies.js';
 import { isResponseLost } from '../../../cluster/link/dial-error.js';
+import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
-import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
-import { publishSpecs, refuseStaleState } from '../../../cluster/specs/publish-specs.js';
+import { type Cluster, nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
+import { findMissedChanges, publishSpecs, refuseStaleState } from '../../../cluster/specs/publish-specs.js';
+import { storedTopologyFile } from '../../../cluster/status/unfinished-change.js';
 import { operatorName } from '../../../store/audit/operator.js';
+import type { ClusterRecord } from '../../../store/state/records.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import type { AuditedSteps, Change } from '../../runner/change.js';
 
@@ -104,7 +110,7 @@ function confirmationQuestion(node: string, preview: MemberReplaceResponse): str
 async function observeNode(stateDir: string, node: string): Promise<Observed> {
   const cluster = await openCluster(stateDir);
   const nodeAddress = nodeAddressOf(cluster, node, 'member replace');
-  const { unwanted } = await requireBootstrappedRecord(cluster);
+  const record = await requireBootstrappedRecord(cluster);
   refuseIncompatibleEtcd(
     node,
     await withAgent(cluster, nodeAddress, (link) => link.call('node.observe', {})),
@@ -113,14 +119,31 @@ async function observeNode(stateDir: string, node: string): Promise<Observed> {
     withAgent(cluster, nodeAddress, (link) =>
       link.call('member.replace', { dryRun, by: operatorName() }, requestMsMax),
     );
+  const isDesired = !record.unwanted.includes(node);
+  const preview = await replace(true);
+  if (isDesired && preview.guards.some(({ ok }) => !ok))
+    await withAgent(cluster, nodeAddress, (link) => refuseOutdatedNode(cluster, record, link));
   return {
-    isDesired: !unwanted.includes(node),
+    isDesired,
     slow: (await queryLatencies(cluster, [nodeAddress]))[0]?.latency.slow ?? null,
-    preview: await replace(true),
+    preview,
     // Each call reconnects, because the agent may restart during the repair.
     status: () => withAgent(cluster, nodeAddress, (link) => link.call('heal.status', {})),
     request: () => replace(false),
   };
+}
+
+/** An agent that does not know every node counts too few healthy members, so its refusal would mislead. */
+async function refuseOutdatedNode(cluster: Cluster, record: ClusterRecord, link: NodeLink): Promise<void> {
+  if (link.hello.generation >= record.generation) return;
+  const { spec } = await link.call('spec.get', {});
+  const [missed] = await findMissedChanges(cluster, record, spec === null ? [] : [spec]);
+  if (missed === undefined || missed.subjects.length === 0) return;
+  throw new Failure({
+    exit: 'refused',
+    what: `${missed.node} has missed a change to ${missed.subjects.join(', ')}, so its safety checks are unreliable`,
+    next: `${suggestedApplyCommand(shellQuote((await storedTopologyFile(cluster.state)) ?? 'FILE'))}   # its agent may then repair the member by itself`,
+  });
 }
 
 /**

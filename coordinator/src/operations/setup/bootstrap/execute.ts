@@ -20,6 +20,7 @@ import { syncRevocations } from '../../../cluster/revocation/revocation.js';
 import { sendSecret } from '../../../cluster/secrets/agent-secrets.js';
 import { s3UploadSecret } from '../../../cluster/secrets/configure-uploads.js';
 import { sendMissingSecrets } from '../../../cluster/secrets/send-missing-secrets.js';
+import { withKeyPins } from '../../../cluster/specs/publish-specs.js';
 import { readAdoptedPki } from '../../../store/ca/adopted.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
@@ -179,7 +180,9 @@ export class BootstrapExecution {
    */
   private async keepNextRecord(what: 'new' | 'next'): Promise<void> {
     const { cluster, links, situation } = this.options;
-    const base = what === 'new' ? newClusterRecord(cluster, this.etcdVersion, situation.lost) : this.record!;
+    const unpinned =
+      what === 'new' ? newClusterRecord(cluster, this.etcdVersion, situation.lost) : this.record!;
+    const base = await withKeyPins(cluster, unpinned, links.all);
     const generation =
       Math.max(this.record?.generation ?? 0, ...links.all.map(({ hello }) => hello.generation)) + 1;
     this.record = { ...base, generation, ...links.digests(base) };
