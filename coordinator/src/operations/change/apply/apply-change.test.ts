@@ -182,6 +182,12 @@ it.each([true, false])(
   },
 );
 
+it('a node cannot be renamed by replacing its serving member at the same address', async () => {
+  await expect(apply(threeNodeTopology.replace('name: n2', 'name: n3'), { remove: ['n2'] })).rejects.toThrow(
+    'n3 has the address of n2',
+  );
+});
+
 it('a replaced member stays until the new node has joined, and then loses its access', async () => {
   const serial = await installCertificate('n2');
   await apply(threeNodeTopology.replace('n2, address: 10.0.0.12', 'n3, address: 10.0.0.13'), {

@@ -35,7 +35,7 @@ import {
 } from './plan-hardening.js';
 import { checkPlaintextListeners } from './plan-plaintext.js';
 import { planRemovals } from './plan-removals.js';
-import { applySettingsFirstAdvice, refuseDisallowedChanges } from './refuse-changes.js';
+import { applySettingsFirstAdvice, refuseDisallowedChanges, refuseSharedPorts } from './refuse-changes.js';
 
 export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const { cluster, record, target, live } = facts;
@@ -95,6 +95,10 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const isJoining = added.length > 0 || record.replaces.some(({ node }) => inTarget(node));
   const dropped = cluster.nodeAddresses.filter(({ name }) => !inTarget(name));
   const removals = planRemovals(dropped, record, live, isJoining);
+  refuseSharedPorts(
+    cluster.nodeAddresses.filter(({ name }) => removals.leaving.includes(name)),
+    nodeAddressesOf(target),
+  );
   const staying = live.state.members.map(({ node }) => node).filter(inTarget);
   const changesNodes = isJoining || dropped.length > 0;
   const hardening = planPkiHardening(cluster.topology, target, { file, changesNodes, nodes: staying }, live);

@@ -20,6 +20,7 @@ import {
   type TopologyDifference,
 } from '../../../../store/topology/changes/differences.js';
 import { inspectedClusterId } from '../../../../store/topology/inspected-cluster.js';
+import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
 import type { ParsedTopology, Topology } from '../../../../store/topology/read.js';
 
 /** Throws Failure if a change is not allowed. */
@@ -81,6 +82,26 @@ export function refuseDisallowedChanges(
   );
 }
 
+/** A replaced member serves until its successor has joined, so the two cannot share a port. */
+export function refuseSharedPorts(leaving: readonly NodeAddress[], staying: readonly NodeAddress[]): void {
+  const listenersOf = (node: NodeAddress): string[] => [
+    `${node.address} ${node.agentPort}`,
+    `${node.address} ${node.clientPort}`,
+    `${node.peerAddress} ${node.peerPort}`,
+  ];
+  for (const old of leaving) {
+    const successor = staying.find((node) =>
+      listenersOf(node).some((each) => listenersOf(old).includes(each)),
+    );
+    if (successor !== undefined)
+      throw new Failure({
+        exit: 'refused',
+        what: `${successor.name} has the address of ${old.name}, which is still serving there`,
+        next: `correct the address; or, to rename ${old.name}, follow ${nodeRecipes.rename}`,
+      });
+  }
+}
+
 export function applySettingsFirstAdvice({ file }: { readonly file: string }): Remedy {
   return {
     next: `${coordinator()} apply -f ${shellQuote(file)} without the new nodes, then again with them`,
@@ -92,8 +113,8 @@ function nodeStillMemberAdvice(file: string, nodes: readonly string[], addsNodes
     cause: 'the file may be older than the cluster, so a member is removed only if you name it',
     next: [
       `${coordinator()} topology   # shows the current topology; copy what is missing to ${file}`,
-      `or, to remove ${nodes.join(', ')} from the cluster: ${rerunCommand('--remove', ...nodes)}`,
       ...(addsNodes ? [`or, to rename a node, follow ${nodeRecipes.rename}`] : []),
+      `or, to remove ${nodes.join(', ')} from the cluster: ${rerunCommand('--remove', ...nodes)}`,
     ].join('\n'),
   };
 }
