@@ -1,7 +1,7 @@
 /** Copying a snapshot between hosts: who may read it, and what each failure leaves behind. The tests run in order. */
 
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { agentMethods, linkPaths, rpcClient, subprotocols } from '@etcd-agent/protocol';
@@ -119,8 +119,15 @@ test('the same bytes are tested once for all nodes and runs', () => {
   ).toHaveLength(1);
 });
 
+function shrinkWorkDisks(node: TestNode, skip: Parameters<typeof mountSmallDisk>[2]) {
+  for (const path of [inStore(node), join(node.stateDir, '.etcd-agent-work')]) {
+    mkdirSync(path, { recursive: true });
+    onTestFinished(mountSmallDisk(path, '4m', skip).unmount);
+  }
+}
+
 test.runIf(needs('root'))('a full disk is reported before any member stops', async ({ skip }) => {
-  onTestFinished(mountSmallDisk(inStore(target), '4m', skip).unmount);
+  shrinkWorkDisks(target, skip);
   expectExit(await restore(...confirmed).ended, 1, 'etcd2', 'free up disk space', 'nothing was changed');
 });
 
@@ -186,7 +193,7 @@ test.runIf(needs('root'))(
   'an undo moves the previous data back if no host has disk space for a snapshot',
   { tags: 'extended' },
   async ({ skip }) => {
-    for (const node of cluster.nodes) onTestFinished(mountSmallDisk(inStore(node), '4m', skip).unmount);
+    for (const node of cluster.nodes) shrinkWorkDisks(node, skip);
     expectExit(
       await start('undo', ...confirmed).ended,
       0,

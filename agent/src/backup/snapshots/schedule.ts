@@ -356,6 +356,8 @@ export class SnapshotSchedule {
     { spec, startedMs, appliedIndex }: Attempt,
     policy: SnapshotPolicy,
   ): Promise<void> {
+    // The snapshot is in the previous directory, so the schedule takes another.
+    if (spec.snapshots?.dir !== (await this.host.store.spec())?.snapshots?.dir) return;
     const defect = await (await this.snapshots.store()).markOf(taken);
     if (defect !== undefined) {
       // The member's own file cannot be checked while etcd runs, but a comparison can get it replaced.

@@ -154,3 +154,9 @@ test('a missed change precedes its symptoms, but missing key pins matter only if
   expect(listOf({}, missed())).toEqual([]);
   expect(listOf({ n2 }, missed())[0]).toBe('changeMissed n2');
 });
+
+test('no snapshots are moved into a directory that is unavailable', () => {
+  expect(
+    listOf({ n2: { waits: [waitOf('snapshotDirUnavailable'), waitOf('snapshotsLeftBehind')] } }),
+  ).toEqual(['snapshotDirUnavailable n2']);
+});

@@ -72,6 +72,8 @@ export function isFault({ group }: Pick<MemberFinding, 'group'>): boolean {
 
 function explains(cause: MemberFinding, { id, group, member }: MemberFinding): boolean {
   if (id === 'lowDiskSpace') return cause.id === 'diskFull' || cause.id === 'noSpaceForRepair';
+  // Its step would write below the absent mount.
+  if (id === 'snapshotsLeftBehind') return cause.id === 'snapshotDirUnavailable';
   if (id === 'quorumLost') return cause.id === 'missedRestore';
   if (id === 'maintenancePending') return !member.serves;
   if (id === 'damageNotRepaired') return cause.group === 'data';

@@ -124,7 +124,7 @@ export class WorkDirectories {
       const hasData = data !== undefined && data.device === (await deviceOf(files, directory));
       const reserveBytes = etcdReserveBytes(hasData ? data.bytes : 0);
       // A partial transfer is resumed or replaced, so it must not move the next attempt to another disk.
-      const freeBytes = (await files.freeBytes(directory)) + (await files.usedBytes(store.uploadDir));
+      const freeBytes = (await files.freeBytes(store.directory)) + (await files.usedBytes(store.uploadDir));
       if (kind !== 'data' || data?.device !== (await deviceOf(files, paths.stateDir)))
         candidates.disks.push({ kind, directory, store, freeBytes, reserveBytes });
     };

@@ -102,7 +102,7 @@ export async function newestSnapshotPredatesRestore(
 /** Returns this cluster's scheduled snapshots that are verified, wrong or damaged, newest first. Throws Failure if there are none. */
 export function requireScheduledSnapshots(
   { topology }: Cluster,
-  { snapshots, unreachable, anyResponded }: AgentSnapshots,
+  { snapshots, unreachable, anyResponded, unread = [] }: AgentSnapshots,
 ): readonly AgentSnapshot[] {
   const scheduled = snapshots.filter(
     ({ name, origin, verified, defect }) =>
@@ -115,9 +115,9 @@ export function requireScheduledSnapshots(
   if (!anyResponded)
     throw new Failure({
       exit: exitCodeForResponses({ responded: [], unreachable }) === 'identity' ? 'identity' : 'unreachable',
-      what: 'no agent could be queried for its snapshots',
+      what: `no agent could ${unread.length === 0 ? 'be queried for' : 'read'} its snapshots`,
       where,
-      next: `${coordinator()} status`,
+      next: `${coordinator()} status${unread.length === 0 ? '' : '   # shows how to repair the storage; a snapshot file works without it'}`,
     });
   throw new Failure({
     exit: 'failed',
