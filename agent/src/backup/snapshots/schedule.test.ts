@@ -218,3 +218,14 @@ test("a postponement does not interrupt an operator's snapshot", async () => {
   await schedule.takeNow();
   expect(uploads).toEqual(['new.snapshot.db']);
 });
+
+test('a snapshot during which the directory changes is neither a failure nor a backup', async () => {
+  const world = await setUp();
+  const { node } = world;
+  world.snapshots.takeScheduled = async () => {
+    node.changeSpec({ snapshots: { ...node.spec.snapshots, dir: node.host.paths.snapshotsDir } });
+    return node.addSnapshot({ name: 'new.snapshot.db' });
+  };
+  expect(await world.poll()).toEqual(['old', 'new']);
+  expect([world.uploads, (await world.schedule.view())?.last]).toEqual([[], null]);
+});
