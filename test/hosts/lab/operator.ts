@@ -88,9 +88,9 @@ async function template(lab: Lab): Promise<string> {
   let topology = stdout.replaceAll('# dns:', 'dns:');
   // On a busy machine, a slow member would make `status` degraded.
   topology = topology.replace(/# slowThreshold: \w+/, `slowThreshold: ${slowThreshold}`);
-  // Without a restore tool, the archive never gets a snapshot, which makes `status` degraded after ten minutes.
+  // Without a restore tool, the first snapshot fails, which makes `status` degraded.
   if (!lab.hosts.every((host) => existsSync(host.path('/usr/bin/etcdctl'))))
-    topology = topology.replace('continuous: true', 'continuous: false');
+    topology = topology.replace(/^snapshots:\n( .*\n)+/m, '');
   for (const { name, address } of lab.hosts) {
     const entry = new RegExp(`^  - name: ${name}\\b.*\\n    address: ${address}\\b.*\\n    dns: .*\\n`, 'm');
     const added = `${last}  - name: ${name} #\n    address: ${address}\n    dns: [${name}.example.org]\n`;
