@@ -192,6 +192,11 @@ export { classifyExits } from './logs/classify-exits.js';
 export type { CorruptionCode, ExitCause, OtherExitCause } from './logs/exit-patterns.js';
 export { describeExitCause, isCorruption } from './logs/exit-patterns.js';
 export { exitMessage } from './logs/log-lines.js';
+export {
+  type RejectedConnections,
+  type RejectionReason,
+  rejectedConnections,
+} from './logs/rejected-connections.js';
 export { type SlowRead, slowReads } from './logs/slow-reads.js';
 export { encodeMessage, MalformedDataError, ProtobufMessage } from './protobuf.js';
 export { failureTolerance, hasQuorum, quorum } from './quorum.js';
