@@ -9,6 +9,7 @@ import { problemsOf } from '../support/problems.js';
 import { eventLines, latestEventSequence } from '../worlds/loopback/agent-record.js';
 import {
   copyDisk,
+  deleteDataFiles,
   powerOff,
   rollBackDataDir,
   shortenWalRecord,
@@ -81,7 +82,7 @@ test('a running member with deleted files keeps voting, and is replaced once a s
       // Peers detect the failure by their own timeouts. Ignore the events from before that.
       await world.waitForExplanation(first, `both unreachable on ${second.name}`);
       const mark = latestEventSequence(first);
-      await wipeDataDir(first, 'running');
+      deleteDataFiles(first);
       await sleep(quietMs);
       // These writes need its vote.
       await writer.waitForWrites(5);

@@ -24,11 +24,19 @@ export function suspendEtcd(node: TestNode): Promise<void> {
   return suspendAndWait(node.etcdPid()!);
 }
 
-/** Empties the data directory. etcd either keeps running on its open files or is killed immediately afterwards. */
+/** Empties the data directory. etcd either runs on its open files for up to 30 s, or is killed immediately. */
 export async function wipeDataDir(node: TestNode, etcd: 'running' | 'killed'): Promise<void> {
   for (const name of readdirSync(node.dataDir))
     if (!isPlanted(name)) removeAtomically(join(node.dataDir, name));
   if (etcd === 'killed') await node.killEtcd();
+}
+
+/** Keeps the directories: etcd lists them every 30 s to purge old files, and exits if one is missing. */
+export function deleteDataFiles(node: TestNode): void {
+  for (const name of ['wal', 'snap']) {
+    const directory = join(node.dataDir, 'member', name);
+    for (const file of readdirSync(directory)) if (!isPlanted(file)) rmSync(join(directory, file));
+  }
 }
 
 /** Removes the data directory itself, and kills etcd. */
