@@ -2,7 +2,6 @@
  * Finds failed TLS handshakes in etcd's log. These lines also contain text that the client chose, such as the server
  * name and the certificate subject, so every pattern is anchored at the start of text that etcd or Go wrote.
  */
-import { isIP } from 'node:net';
 import { parseJsonLogLine } from './log-lines.js';
 
 export type RejectionReason =
@@ -38,9 +37,9 @@ export function rejectedConnections(lines: Iterable<string>, sinceMs: number): R
     if (!line.includes('rejected connection')) continue;
     const logged = line.startsWith('{') ? readZap(line) : readCapnslog(line);
     if (logged === undefined || logged.atMs < sinceMs) continue;
-    const address = logged.remote.replace(/^\[|\]?:\d{1,5}$/g, '');
+    const address = ipAddressOf(logged.remote);
     const reason = reasonOf(logged.error);
-    if (reason === undefined || isIP(address) === 0) continue;
+    if (reason === undefined || address === undefined) continue;
     const key = `${address} ${reason}`;
     const group = groups.get(key);
     const lastMs = logged.atMs > (group?.lastMs ?? 0) ? logged.atMs : group?.lastMs;
@@ -72,10 +71,17 @@ function readCapnslog(line: string): LoggedRejection | undefined {
   return remote === undefined ? undefined : { remote, error, atMs: Date.parse(time.replace(' ', 'T')) };
 }
 
+/** Drops the port and any IPv6 zone. capnslog does not escape newlines in user names, so a whole line can be forged. */
+function ipAddressOf(remote: string): string | undefined {
+  const [, v4, v6] = /^(?:(\d{1,3}(?:\.\d{1,3}){3})|\[([\da-f:]+)(?:%[^\]]+)?\]):\d{1,5}$/.exec(remote) ?? [];
+  const host = v6 === undefined ? v4 : `[${v6}]`;
+  return host !== undefined && URL.canParse(`https://${host}`) ? (v4 ?? v6) : undefined;
+}
+
 function reasonOf(error: string): RejectionReason | undefined {
   // The prefix depends on the Go version.
-  const cause = error.replace(/^tls: failed to verify (client('s)? )?certificate: /, '');
-  return reasons.find(([, pattern]) => pattern.test(cause))?.[0];
+  const goError = error.replace(/^tls: failed to verify (client('s)? )?certificate: /, '');
+  return reasons.find(([, pattern]) => pattern.test(goError))?.[0];
 }
 
 const reasons: readonly (readonly [RejectionReason, RegExp])[] = [
@@ -86,5 +92,7 @@ const reasons: readonly (readonly [RejectionReason, RegExp])[] = [
   ['revoked', /^transport: certificate serial [0-9a-f]+ revoked/],
   ['wrongUsage', /^x509: certificate specifies an incompatible key usage/],
   ['serverNotTrusted', /^remote error: tls: (bad|unknown|expired) certificate/],
+  // With TLS 1.3, OpenSSL clients such as Patroni abort with an alert that Go cannot decrypt.
+  ['serverNotTrusted', /^local error: tls: bad record MAC/],
   ['tlsVersion', /^tls: (client offered only unsupported versions|no cipher suite supported)/],
 ];
