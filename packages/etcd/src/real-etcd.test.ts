@@ -1,7 +1,9 @@
-import { closeSync, mkdtempSync, openSync, readdirSync, readSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { spawnSync } from 'node:child_process';
+import { closeSync, mkdtempSync, openSync, readdirSync, readFileSync, readSync, rmSync } from 'node:fs';
+import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import type { IHashKVResponse } from 'etcd3';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { EtcdAdmin, MemberStatus } from './client/admin.js';
@@ -12,12 +14,14 @@ import type { EtcdConnection } from './client/rpc.js';
 import type { EtcdConfSettings } from './config/conf-settings.js';
 import { isWalSegment, readWalMetadata, walHeadBytes } from './disk/wal.js';
 import { bootstrapMemberId, clusterIdOf, memberIdFromUint64 } from './ids.js';
+import { type RejectionReason, rejectedConnections } from './logs/rejected-connections.js';
 import type { TestCertificates } from './real-etcd/certificates.js';
-import { createTestCertificates } from './real-etcd/certificates.js';
+import { createInvalidCertificates, createTestCertificates } from './real-etcd/certificates.js';
 import {
   callDeadlineMs as deadlineMs,
   etcdEnvironmentOf,
   newMembers,
+  startCluster,
   clusterToken as token,
   waitForHealthyMember,
 } from './real-etcd/cluster.js';
@@ -269,6 +273,54 @@ describe.each(installedEtcdVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6
     });
   },
 );
+
+describe('real etcd with misconfigured TLS clients', () => {
+  let invalid: ReturnType<typeof createInvalidCertificates>;
+  beforeAll(() => {
+    invalid = createInvalidCertificates(certificates);
+  });
+
+  it.each(installedEtcdVersions('3.3.25', '3.4.23', '3.5.37', '3.6.18', '3.7.5'))(
+    '%s logs the address and a recognizable reason for each rejection',
+    async (version) => {
+      const server = { ...certificates.server, crlFile: invalid.crlFile };
+      const dir = join(root, `rejections-${version}`);
+      const member = (await startCluster(version, 1, dir, { ...certificates, server }))[0]!;
+      onTestFinished(() => member.end());
+      const url = new URL(member.settings.advertiseClientURLs[0]!);
+      const target = { host: url.hostname, port: Number(url.port) };
+      const drain = (socket: Socket) => socket.on('error', () => socket.destroy()).resume();
+      const handshake = (options: ConnectionOptions) =>
+        drain(connectTls({ ...target, ...certificates.client, ...options }));
+      const { cert, key } = untrustedCertificates.client;
+      // Node verifies the server only after the handshake and sends no alert, so this case needs another client.
+      const distrust = (protocol: string) =>
+        spawnSync('openssl', ['s_client', '-connect', url.host, '-verify_return_error', protocol], {
+          timeout: 20_000,
+        });
+      const mistakes: [RejectionReason, () => unknown][] = [
+        ['plaintext', () => drain(connect(target).end('GET /health HTTP/1.1\r\n\r\n'))],
+        ['noCertificate', () => handshake({ cert: undefined, key: undefined })],
+        ['unknownCa', () => handshake({ cert, key })],
+        ['expired', () => handshake({ cert: readFileSync(invalid.expired) })],
+        ['revoked', () => handshake({ cert: readFileSync(invalid.revoked) })],
+        ['wrongUsage', () => handshake({ cert: readFileSync(invalid.wrongUsage) })],
+        ['serverNotTrusted', () => distrust('-tls1_2')],
+        // This negotiates TLS 1.3 if etcd supports it.
+        ['serverNotTrusted', () => distrust('-no_tls1')],
+      ];
+      const rejections = () => rejectedConnections(member.process.log.split('\n'), 0);
+      expect(rejections()).toEqual([]);
+      for (const [reason, attempt] of mistakes) {
+        member.process.log = '';
+        attempt();
+        await expect
+          .poll(rejections, { timeout: 10_000, message: reason })
+          .toEqual([{ address: '127.0.0.1', reason, count: 1, lastMs: expect.any(Number) }]);
+      }
+    },
+  );
+});
 
 describe('real etcd with an invalid environment', () => {
   it('logs a recognizable warning for an unknown ETCD_ variable', async () => {

@@ -1,7 +1,7 @@
 /** Test CA and certificates for a cluster on 127.0.0.1, generated with openssl to be independent of our PKI code. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { TlsFiles } from '../config/conf-settings.js';
 
 /**
@@ -43,6 +43,51 @@ export function createTestCertificates(dir: string): TestCertificates {
   return {
     server: { certFile: at('server.pem'), keyFile: at('server-key.pem'), trustedCaFile: at('ca.pem') },
     client: { ca: read('ca.pem'), cert: read('client.pem'), key: read('client-key.pem') },
+  };
+}
+
+/** Issues invalid certificates for the test client's key, and a CRL that lists the revoked one. Returns their paths. */
+export function createInvalidCertificates({ server }: TestCertificates) {
+  const at = (name: string) => join(dirname(server.trustedCaFile), name);
+  writeFileSync(at('index'), '');
+  // Without a CRL number, openssl writes a version 1 CRL, and etcd 3.6 and later then reject every client.
+  writeFileSync(at('crlnumber'), '01');
+  writeFileSync(
+    at('ca.cnf'),
+    `[ca]
+default_ca = ca
+database = ${at('index')}
+new_certs_dir = ${at('.')}
+certificate = ${at('ca.pem')}
+private_key = ${at('ca-key.pem')}
+serial = ${at('serial')}
+crlnumber = ${at('crlnumber')}
+default_md = sha256
+default_days = 2
+unique_subject = no
+policy = subject
+[subject]
+commonName = supplied
+[client]
+extendedKeyUsage = clientAuth
+[server]
+extendedKeyUsage = serverAuth
+`,
+  );
+  const ca = (...args: string[]) => openssl('ca', '-batch', '-config', at('ca.cnf'), ...args);
+  const issue = (name: string, usage: 'client' | 'server', ...args: string[]) => {
+    ca('-create_serial', '-in', at('client.csr'), '-extensions', usage, '-out', at(name), ...args);
+    return at(name);
+  };
+  const revoked = issue('revoked.pem', 'client');
+  ca('-revoke', revoked);
+  ca('-gencrl', '-crldays', '2', '-out', at('crl.pem'));
+  openssl('crl', '-in', at('crl.pem'), '-outform', 'DER', '-out', at('crl.der'));
+  return {
+    expired: issue('expired.pem', 'client', '-startdate', '200101000000Z', '-enddate', '200102000000Z'),
+    wrongUsage: issue('server-only.pem', 'server'),
+    revoked,
+    crlFile: at('crl.der'),
   };
 }
 
