@@ -4,7 +4,7 @@
  * In-memory state (timers, open clients) is lost when the process exits. This does not affect correctness.
  */
 
-import { stopMarkPaths } from '@etcd-agent/platform';
+import { type ServiceExit, stopMarkPaths } from '@etcd-agent/platform';
 import type { LastQuorum, MemberLatency, MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { Loop } from '../host/loop.js';
@@ -198,6 +198,10 @@ export class Healer {
   /** PID of the local etcd process that last responded. */
   get servingPid(): number | undefined {
     return this.observer.servingPid;
+  }
+
+  get serviceExits(): readonly ServiceExit[] {
+    return this.observer.serviceExits;
   }
 
   get maintenance(): MaintenanceState {

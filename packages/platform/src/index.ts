@@ -82,7 +82,7 @@ export {
 export { journalPrefix } from './log/journal-priority.js';
 export { createLogger, type Logger, silentLogger } from './log/logger.js';
 export { redactForSharing } from './log/redaction.js';
-export { blockedThreads, completedWrites, findTaskInDiskWait } from './process/disk-wait.js';
+export { blockedThreads, completedWrites, findTaskInDiskWait, writeCalls } from './process/disk-wait.js';
 export {
   acquireLock,
   DamagedLockError,
@@ -124,6 +124,7 @@ export {
   databaseCheckSeconds,
 } from './services/database-check.js';
 export { conflictingVariables, proxyVariablesIn } from './services/excluded-variables.js';
+export { type ServiceExit, serviceExitsMax } from './services/exit-log.js';
 export {
   type EtcdUnit,
   type ExitCause,

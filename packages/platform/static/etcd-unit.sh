@@ -356,6 +356,12 @@ before_stop() {
     rm -f "$verified"
 }
 
+# Tells the agent how a run ended. exit-log.ts defines the format.
+log_exit() {
+    { tail -n "$exits_max" "$exit_log"; echo "$(date +%s.%N) $*"; } >"$exit_log.new" 2>/dev/null &&
+        mv "$exit_log.new" "$exit_log"
+}
+
 kill_on_request() {
     test -e "$kill_request" && read -r pid <"$kill_request" || return 0
     rm -f "$kill_request"
@@ -378,6 +384,9 @@ complete_stop_mark() {
 # Keeps the verification only after a crash, and the restart then checks the data. After a requested stop, writes the stop
 # mark. The agent ends the verification before its own stops, so they leave no mark. EXIT_CODE is unset if etcd did not run.
 after_stop() {
+    if test -n "$EXIT_CODE" || test "$SERVICE_RESULT" = oom-kill; then
+        log_exit "$SERVICE_RESULT" "$EXIT_CODE" "$EXIT_STATUS"
+    fi
     job=$(systemctl list-jobs --no-legend etcd.service)
     if test -n "$EXIT_CODE"; then
         rm -f "$hashed"
@@ -399,7 +408,7 @@ check) require_verified ;;
 check-data) require_data; reclaim_package_home; rm -f "$blocked" ;;
 record) record_start ;;
 fallback) run_cleared_checks ;;
-stopping) before_stop; kill_on_request ;;
+stopping) test -z "$MAINPID" || log_exit stop; before_stop; kill_on_request ;;
 stopped) after_stop ;;
 *) exit 2 ;;
 esac

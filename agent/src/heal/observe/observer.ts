@@ -4,6 +4,7 @@
  */
 
 import { type QuorumProgress, trackQuorum } from '@etcd-agent/etcd';
+import type { ServiceExit } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { StoredIdentity } from '../../host/state/store.js';
@@ -134,6 +135,10 @@ export class Observer {
   /** PID of the local etcd process that last responded. */
   get servingPid(): number | undefined {
     return this.service.servingPid;
+  }
+
+  get serviceExits(): readonly ServiceExit[] {
+    return this.service.exits;
   }
 
   close(): void {

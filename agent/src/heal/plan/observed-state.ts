@@ -411,6 +411,8 @@ export interface CrashFacts {
   readonly recent?: number;
   /** Set if the kernel caused one of them for lack of memory. */
   readonly wasOutOfMemory?: true;
+  /** Set if that was the last exit, and etcd has not served since. */
+  readonly isOutOfMemory?: true;
   readonly inARow: number;
   /** The error message if the etcd binary could not be executed. */
   readonly notStarted: string | undefined;

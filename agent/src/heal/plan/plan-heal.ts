@@ -169,7 +169,8 @@ function reportsAfter(last: string, observed: ObservedState, rules: typeof healR
   return remaining.flatMap(([name, rule]) => {
     if (!reportingRules.includes(name)) return [];
     // Earlier crashes do not explain an etcd that is kept stopped.
-    const isRetried = last === 'startEtcd' && observed.service.kind === 'failed';
+    const isRetried =
+      last === 'startEtcd' && (observed.service.kind === 'failed' || observed.crashes.isOutOfMemory);
     if (name === 'etcdCrashes' && isStopped(observed) && !isRetried) return [];
     const outcome = rule(observed);
     return outcome.kind === 'waiting' ? [outcome.waiting] : [];

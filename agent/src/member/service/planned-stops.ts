@@ -1,9 +1,21 @@
 /** Distinguishes the agent's own stops of etcd from an operator's, which look the same to the service manager. */
-import type { ServiceManager, ServiceState } from '@etcd-agent/platform';
+import {
+  type ServiceExit,
+  type ServiceManager,
+  type ServiceState,
+  serviceExitsMax,
+  systemClock,
+} from '@etcd-agent/platform';
 
 /** Returns a service manager that reports `isPlanned` from a call to `stop` until etcd is started again. */
 export function withPlannedStops(services: ServiceManager): ServiceManager {
   let phase: 'none' | 'stopping' | 'stopped' = 'none';
+  let ownStops: readonly ServiceExit[] = [];
+
+  function noteStop(): void {
+    const stop = { atMs: systemClock.now().getTime(), kind: 'agentStop', status: '' } as const;
+    ownStops = [...ownStops, stop].slice(-serviceExitsMax);
+  }
   async function marked(observe: () => Promise<ServiceState>): Promise<ServiceState> {
     const before = phase;
     const state = await observe();
@@ -19,7 +31,11 @@ export function withPlannedStops(services: ServiceManager): ServiceManager {
     describe: () => services.describe(),
     install: (unit) => services.install(unit),
     start: () => services.start(),
-    restart: () => services.restart(),
+    restart() {
+      noteStop();
+      return services.restart();
+    },
+    exits: async () => [...ownStops, ...((await services.exits?.()) ?? [])].sort((a, b) => a.atMs - b.atMs),
     enable: () => services.enable(),
     disable: () => services.disable(),
     logTail: (bytesMax) => services.logTail(bytesMax),
@@ -28,6 +44,7 @@ export function withPlannedStops(services: ServiceManager): ServiceManager {
     observe: () => marked(() => services.observe()),
     observeCached: () => marked(() => services.observeCached()),
     async stop(deadlineMs) {
+      noteStop();
       phase = 'stopping';
       await services.stop(deadlineMs).finally(() => {
         phase = 'stopped';

@@ -14,7 +14,7 @@ export async function summarizeReads({ log, logLevel, periodMs, limit }: ReadLoa
   const sinceMs = Math.max(0, Date.now() - periodMs);
   const { lines, partial } =
     'unit' in log
-      ? await recentUnitLines(log.unit, sinceMs, logBytesMax)
+      ? await recentUnitLines(log.unit, sinceMs, { bytesMax: logBytesMax })
       : await fileLines(log.file, sinceMs);
   return { rows: groupReads(slowReads(lines, sinceMs), limit), partial, logLevel };
 }

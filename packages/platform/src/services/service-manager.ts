@@ -8,6 +8,7 @@
  * - If `diskVerifiedFile` is set, the agent must have verified etcd's data since the last boot.
  */
 import { join } from 'node:path';
+import type { ServiceExit } from './exit-log.js';
 
 /** The settings that a service manager needs to run etcd. Must be JSON-serializable, and all paths must be absolute. */
 export interface EtcdUnit {
@@ -202,6 +203,8 @@ export interface ServiceManager {
   disable(): Promise<void>;
   /** Returns up to `bytesMax` bytes of UTF-8 from the end of the etcd log, or '' if there is no log. */
   logTail(bytesMax: number): Promise<string>;
+  /** Returns the most recent exits since the boot, oldest first. Never rejects. */
+  exits?(): Promise<readonly ServiceExit[]>;
   /**
    * Subscribes to state changes and returns an unsubscribe function. The built-in process manager calls the listener on
    * every change. Under systemd, it is called only if a start is blocked, so the caller must also poll.

@@ -19,6 +19,7 @@ import { type Clock, systemClock } from '../host/clock.js';
 import { textTail, withoutGoStacks } from '../log/log-tail.js';
 import { type Logger, silentLogger } from '../log/logger.js';
 import { isSameProcess, type ProcessIdentity } from '../process/processes.js';
+import { type ServiceExit, serviceExitsMax } from '../services/exit-log.js';
 import {
   type EtcdUnit,
   type ExitCause,
@@ -114,6 +115,7 @@ class Supervisor implements ServiceManager {
   /** The current supervision phase. Change it only through `setPhase`, which notifies the listeners. */
   private phase: Phase = { kind: 'stopped', result: 'not running' };
   private failures = 0;
+  private recentExits: readonly ServiceExit[] = [];
   /** Tail of the promise chain that serializes operations. */
   private queue: Promise<unknown> = Promise.resolve();
 
@@ -224,6 +226,10 @@ class Supervisor implements ServiceManager {
   async enable(): Promise<void> {}
 
   async disable(): Promise<void> {}
+
+  async exits(): Promise<readonly ServiceExit[]> {
+    return this.recentExits;
+  }
 
   async logTail(bytesMax: number): Promise<string> {
     try {
@@ -360,6 +366,12 @@ class Supervisor implements ServiceManager {
     if (this.phase !== run || this.closing.signal.aborted) {
       return;
     }
+    const atMs = this.clock.now().getTime();
+    const exit: ServiceExit =
+      cause.kind === 'signalled'
+        ? { atMs, kind: 'signalled', status: cause.signal }
+        : { atMs, kind: 'exited', status: cause.kind === 'exited' ? String(cause.code) : '' };
+    this.recentExits = [...this.recentExits, exit].slice(-serviceExitsMax);
     if (this.clock.monotonicMs() - run.startedMs >= stableAfterMs) {
       this.failures = 0;
     }

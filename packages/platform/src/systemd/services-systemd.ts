@@ -18,6 +18,7 @@ import {
 } from '../process/processes.js';
 import { describeProgramResult } from '../process/run-program.js';
 import { databaseCheckPaths } from '../services/database-check.js';
+import { exitLogFile, parseExitLog, type ServiceExit } from '../services/exit-log.js';
 import {
   type EtcdUnit,
   observationAgeMsMax,
@@ -313,6 +314,11 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     );
   }
 
+  async function exits(): Promise<ServiceExit[]> {
+    if (markers === undefined) return [];
+    return files.readText(exitLogFile(markers.diskVerifiedFile)).then(parseExitLog, () => []);
+  }
+
   async function logTail(bytesMax: number): Promise<string> {
     try {
       return await journal.lastRuns(bytesMax);
@@ -334,6 +340,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     enable,
     disable,
     logTail,
+    exits,
     onChange: (listener) => (blockedFile === undefined ? () => {} : watchFile(blockedFile, listener)),
     close: async () => undefined,
     readUnit: () => readUnitConfig(systemctl),

@@ -9,6 +9,7 @@ import {
   databaseCheckKillSeconds,
   databaseCheckPaths,
 } from '../services/database-check.js';
+import { exitLogFile, serviceExitsMax } from '../services/exit-log.js';
 import { startBlockedFile } from '../services/start-condition.js';
 import { stopMarkPaths } from '../services/stop-mark.js';
 import { shellWord } from '../shell-word.js';
@@ -61,6 +62,8 @@ function variables(paths: StartScriptPaths): string {
     stop_mark: mark,
     suspended,
     kill_request: killRequestFile(paths.diskVerifiedFile),
+    exit_log: exitLogFile(paths.diskVerifiedFile),
+    exits_max: serviceExitsMax,
     first_attempt: firstAttempt,
     verdict_file: verdict,
     unverified,

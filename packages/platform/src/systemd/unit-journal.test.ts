@@ -63,7 +63,12 @@ test('the output of a finished run is read from the journal only once', async ()
 
 test('a journal search that times out is partial if it found lines, and fails otherwise', async () => {
   const search = (stdout: string) =>
-    recentUnitLines('etcd', 0, 100, async () => ({ kind: 'timedOut', timeoutMs: 1, stdout, stderr: '' }));
+    recentUnitLines('etcd', 0, { bytesMax: 100 }, async () => ({
+      kind: 'timedOut',
+      timeoutMs: 1,
+      stdout,
+      stderr: '',
+    }));
   expect(await search('new\nold')).toEqual({ lines: ['old', 'new'], partial: true });
   await expect(search('')).rejects.toThrow('journalctl did not finish');
 });

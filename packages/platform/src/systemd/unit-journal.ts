@@ -91,18 +91,18 @@ export function readUnitLog(unit: string, bytesMax: number): Promise<string> {
 
 /**
  * Returns the unit's log lines since `sinceMs`, oldest first. If they exceed `bytesMax` or the time runs out, returns the
- * newest ones and sets `partial`. Throws if the journal cannot be read. For use in a worker process.
+ * newest ones and sets `partial`. Throws if the journal cannot be read.
  */
 export async function recentUnitLines(
   unit: string,
   sinceMs: number,
-  bytesMax: number,
+  { bytesMax, timeoutMs = 6 * callTimeoutMs }: { readonly bytesMax: number; readonly timeoutMs?: number },
   run = runProgram,
 ): Promise<{ readonly lines: readonly string[]; readonly partial: boolean }> {
   const since = `--since=@${Math.floor(sinceMs / 1000)}`;
   const args = ['-u', unit, since, '--reverse', '-o', 'cat', '--all', '--no-pager', '--quiet'];
   const result = await run('journalctl', args, {
-    timeoutMs: 6 * callTimeoutMs,
+    timeoutMs,
     maxBytes: bytesMax,
     sharesGroup: true,
   });

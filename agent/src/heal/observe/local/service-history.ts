@@ -1,10 +1,10 @@
 /** Tracks the local etcd service: its failed starts, its crashes and the time it has spent in its current state. */
 import type { MemberId } from '@etcd-agent/etcd';
-import { type ServiceState, shellWord } from '@etcd-agent/platform';
+import { type ServiceExit, type ServiceState, shellWord } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import type { CrashFacts, ExitFacts, LocalEtcdState, ServiceFacts } from '../../plan/observed-state.js';
-import { crashFacts, exitFacts, noCrashes, serviceFacts } from './local-facts.js';
+import { crashFacts, noCrashes, serviceFacts } from './local-facts.js';
 import { RecentExits } from './recent-exits.js';
 
 /** A start counts as successful once etcd has been up for this long and is responding. */
@@ -24,12 +24,15 @@ export class ServiceHistory {
   private crashes = noCrashes;
   /** When this agent noticed each recent crash. Unlike `crashes`, this survives a recovery. */
   private crashTimes: number[] = [];
-  private outOfMemoryMs = Number.NEGATIVE_INFINITY;
+
+  /** When etcd last served, on the wall clock. */
+  private servedMs = 0;
   private isStartRequested = false;
   private readonly recentExits: RecentExits;
 
   /** PID of the local etcd process that last responded. */
   servingPid: number | undefined;
+  exits: readonly ServiceExit[] = [];
 
   constructor(private readonly host: AgentHost) {
     this.recentExits = new RecentExits(host);
@@ -43,7 +46,8 @@ export class ServiceHistory {
     // A stop does not reset it, and leaves the unit failed if etcd has to be killed.
     const wasStopped = this.state?.kind === 'deactivating';
     if (hasExited && !wasStopped && 'exitsInARow' in state && (state.exitsInARow ?? 0) > 0)
-      this.noteCrash(nowMs);
+      this.crashTimes.push(nowMs);
+    if (pid === undefined || pid !== this.state?.pid) this.exits = (await services.exits?.()) ?? [];
     this.crashTimes = this.crashTimes.filter((atMs) => nowMs - atMs < recentCrashMs);
     if (this.state === undefined || this.state.kind !== state.kind || this.state.pid !== pid)
       this.state = { kind: state.kind, pid, sinceMs: nowMs };
@@ -75,6 +79,7 @@ export class ServiceHistory {
   noteResponse(own: LocalEtcdState, service: ServiceFacts): void {
     const isActive = service.kind === 'active';
     if (own.kind === 'answers') {
+      if (own.healthy) this.servedMs = this.host.clock.now().getTime();
       this.ineffectiveRestarts = 0;
       this.reportedMemberId = own.memberId;
       this.servingPid = this.state?.pid ?? this.servingPid;
@@ -90,10 +95,18 @@ export class ServiceHistory {
   }
 
   exitsAndCrashes(): { readonly exits: ExitFacts; readonly crashes: CrashFacts } {
-    const wasOutOfMemory = this.crashTimes.includes(this.outOfMemoryMs);
+    const sinceMs = this.host.clock.now().getTime() - recentCrashMs;
+    const wasOutOfMemory = this.exits.some(({ kind, atMs }) => kind === 'outOfMemory' && atMs > sinceMs);
+    const last = this.exits.at(-1);
+    const isOutOfMemory = last?.kind === 'outOfMemory' && last.atMs > Math.max(sinceMs, this.servedMs);
     return {
       exits: this.recentExits.facts(),
-      crashes: { ...this.crashes, recent: this.crashTimes.length, ...(wasOutOfMemory && { wasOutOfMemory }) },
+      crashes: {
+        ...this.crashes,
+        recent: this.crashTimes.length,
+        ...(wasOutOfMemory && { wasOutOfMemory }),
+        ...(isOutOfMemory && { isOutOfMemory }),
+      },
     };
   }
 
@@ -114,14 +127,5 @@ export class ServiceHistory {
   forgetData(): Promise<void> {
     this.crashTimes = [];
     return this.recentExits.forgetData();
-  }
-
-  /** systemd may restart etcd between two observations, so only the journal still has the cause. */
-  private noteCrash(nowMs: number): void {
-    this.crashTimes.push(nowMs);
-    if (this.host.services.kind !== 'systemd') return;
-    void exitFacts(this.host, '').then(({ code, previousCode = code }) => {
-      if (previousCode === 'outOfMemory') this.outOfMemoryMs = nowMs;
-    });
   }
 }

@@ -207,6 +207,11 @@ export function etcdCrashesRule(observed: ObservedState): HealOutcome {
   const { crashes, exits, own, service } = observed;
   // Report nothing if etcd got past startup this time, since it may just be waiting for its peers.
   if (service.kind === 'active' && service.upMs > crashMsMax) return noAction;
+  // Without memory, the start checks take so long that the unit is rarely seen as failed.
+  if (crashes.isOutOfMemory)
+    return reportOutcome('etcdCrashes/outOfMemory', 'etcd has not served since the kernel killed it', {
+      ends: Math.max(1, crashes.inARow),
+    });
   const cause = crashCause(observed);
   if (crashes.inARow === 0 || exits.corruptInARow > 0 || (own.kind === 'answers' && own.healthy))
     return noAction;
