@@ -43,7 +43,8 @@ import { watchCompaction } from './report/compaction/compaction-watch.js';
 import { checkDatabaseLock } from './report/database-lock/check-database-lock.js';
 import { MetricsEndpoint } from './report/metrics/endpoint.js';
 import { PlannedChanges } from './report/metrics/planned-changes.js';
-import { watchOutages } from './report/outages/outage-watch.js';
+import { OutageRecorder } from './report/outages/outage-recorder.js';
+import { watchOutages } from './report/outages/repeated-outages.js';
 import type { ManagedFiles } from './report/rewrites/managed-files.js';
 import { FileRewriteWatcher } from './report/rewrites/rewrite-watch.js';
 import { StalledDiskWatch } from './report/stalled-disk/stalled-disk-watch.js';
@@ -96,6 +97,7 @@ export async function startAgent(
   await migrateBinaries(host);
   await refreshUnit(host);
   const reconciler = await startReconciler(host, () => identity);
+  const outages = await OutageRecorder.start(host, reconciler.healer);
   const snapshotDirectory = new SnapshotDirectoryWatch(host, reconciler.healer);
   snapshotDirectory.onSpec(spec);
   setFileGate(snapshotDirectory.gate);
@@ -107,6 +109,7 @@ export async function startAgent(
       void store.spec().then((stored) => stored && trustPeersOf(stored));
     },
   }).catch(async (error: unknown) => {
+    await outages.close();
     await reconciler.close();
     throw error;
   });
@@ -176,6 +179,7 @@ export async function startAgent(
   );
   const checkCompaction = watchCompaction(reconciler.healer.conditions);
   reconciler.healer.onAssessment = (assessment) => {
+    outages.add(assessment);
     checkOutages(assessment);
     void checkCompaction(assessment);
     void checkDatabaseLock(host, reconciler.healer.conditions, assessment);
@@ -208,6 +212,7 @@ export async function startAgent(
   reconciler.onRetired = () => {
     // The nodes that check their connections before this one is added again may all be new.
     listener.trustPeers(undefined);
+    if (identity !== undefined) outages.forget(identity.node);
     refreshSecrets();
   };
   const removal = watchForRemoval(host, reconciler, queryMembership);
@@ -236,6 +241,7 @@ export async function startAgent(
       ]);
       await snapshotDirectory.close();
       await reconciler.close();
+      await outages.close();
       await rewrites.close();
     },
   };
@@ -267,6 +273,7 @@ export async function startAgent(
       clones,
       rewrites,
       metrics,
+      outages,
       plannedChanges,
       onSpec: (applied) => {
         trustPeersOf(applied);

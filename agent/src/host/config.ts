@@ -211,6 +211,7 @@ export function agentPaths(config: AgentConfig) {
     lostWrites: state('lost-writes.json'),
     diskRollback: state('disk-rollback.json'),
     dispute: state('dispute.json'),
+    outages: state('outages.json'),
     /** The etcd version that last ran on this node. */
     servedVersion: state('served-version'),
     /**

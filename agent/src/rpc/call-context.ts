@@ -22,6 +22,7 @@ import type { Reconciler } from '../reconciler/reconciler.js';
 import type { CloneWatch } from '../report/clones/clone-watch.js';
 import type { MetricsEndpoint } from '../report/metrics/endpoint.js';
 import type { PlannedChanges } from '../report/metrics/planned-changes.js';
+import type { OutageRecorder } from '../report/outages/outage-recorder.js';
 import type { FileRewriteWatcher } from '../report/rewrites/rewrite-watch.js';
 import type { WebhookNotifier } from '../report/webhook/notifier.js';
 import type { AuthenticatedCaller } from './listener.js';
@@ -53,6 +54,7 @@ export interface RpcCallContext {
   readonly clones: CloneWatch;
   readonly rewrites: FileRewriteWatcher;
   readonly metrics: Pick<MetricsEndpoint, 'revoked'>;
+  readonly outages: OutageRecorder;
   readonly plannedChanges: PlannedChanges;
   /**
    * The agent's background loops. Handlers lock `reconciler.mutex` so that a handler and a loop never modify the node

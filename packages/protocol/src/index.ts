@@ -220,6 +220,21 @@ export type {
   ServiceStateView,
 } from './schemas/member/node-observation.js';
 export {
+  type OutageBounds,
+  type OutageCause,
+  type OutageReport,
+  outageCauses,
+  outageLengthText,
+  outageMsMin,
+  outageReportRule,
+  outageReportSchema,
+  outageReportsMax,
+  type RejectedClient,
+  rejectedClientsMax,
+  rejectionsPeriodMs,
+  shiftOutage,
+} from './schemas/member/outages.js';
+export {
   hexIdSchema,
   instantSchema,
   pathSchema,

@@ -149,6 +149,8 @@ describe("the agent's RPC methods", () => {
       'heal.resume': 'coordinator',
       'files.rewritten': 'coordinator',
       'events.read': 'coordinator',
+      'outages.list': 'coordinator',
+      'clients.rejected': 'coordinator',
       'member.remove': 'coordinator',
       'logs.read': 'coordinator',
       'load.writes': 'coordinator',

@@ -106,6 +106,7 @@ export const agentFiles = {
     'keys/peer-next-key.pem',
     'lost-writes.json',
     'undecided-snapshots.json',
+    'outages.json',
     'new-coordinator.json',
     'replaced-backups.json',
     'reserve',

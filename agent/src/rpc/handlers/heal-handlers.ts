@@ -18,6 +18,7 @@ import type { RepairJournal } from '../../host/state/repair-journal.js';
 import { recordFileSystems, requireWalDisk } from '../../member/data/file-systems.js';
 import { independentLocalMember } from '../../member/data/independence.js';
 import { logEntryDigest } from '../../member/data/log-entry.js';
+import { readRejectedClients } from '../../report/outages/rejected-clients.js';
 import { unlessStalled } from '../../report/stalled-disk/unless-stalled.js';
 import { waitForSafetyChecks } from '../await-guards.js';
 import type { RpcCallContext } from '../call-context.js';
@@ -38,6 +39,8 @@ type HealMethods = Pick<
   | 'heal.resume'
   | 'files.rewritten'
   | 'events.read'
+  | 'outages.list'
+  | 'clients.rejected'
   | 'member.remove'
   | 'member.replace'
   | 'disk.damage'
@@ -132,8 +135,15 @@ export const healHandlers: RpcHandlers<HealMethods, RpcCallContext> = {
     return reconciler.healer.events.read(after, limit);
   },
 
-  async 'member.remove'({ memberId: hex, dryRun, by }, { host, reconciler: { healer } }) {
+  'outages.list': async ({ forMs }, { outages }) => ({ reports: outages.list(forMs) }),
+
+  'clients.rejected': async (_params, { host, reconciler }) => ({
+    clients: await readRejectedClients(host, reconciler.healer),
+  }),
+
+  async 'member.remove'({ memberId: hex, dryRun, by }, { host, outages, reconciler: { healer } }) {
     await refuseDuringOperation(host);
+    if (!dryRun) outages.expect('a member removal');
     return removeMember({ id: memberId(hex), dryRun, by }, host, healer);
   },
 

@@ -91,7 +91,8 @@ export const maintenanceHandlers: RpcHandlers<MaintenanceMethods, RpcCallContext
     return { problems: await etcdOptionProblems(host, path, options) };
   },
 
-  async 'maintenance.hold'({ id, forMs, what }, { reconciler: { healer } }) {
+  async 'maintenance.hold'({ id, forMs, what }, { outages, reconciler: { healer } }) {
+    outages.expect(what, forMs);
     healer.maintenance.block(id, what, forMs);
     if (forMs === 0) healer.wake();
     return { defragmenting: healer.maintenance.isDefragmenting };

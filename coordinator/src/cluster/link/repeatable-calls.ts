@@ -35,6 +35,7 @@ const rules: { readonly [M in keyof AgentMethods]: Rule<M> } = {
   'agent.hello': 'idempotent',
   'agent.level': 'readOnly',
   'change.announce': 'idempotent',
+  'clients.rejected': 'readOnly',
   'defrag.announce': 'idempotent',
   // A second request is declined while the member is stopped, which would select an online defragmentation.
   'defrag.offline': unsafeUnlessDryRun,
@@ -97,6 +98,7 @@ const rules: { readonly [M in keyof AgentMethods]: Rule<M> } = {
   'operation.stage': 'idempotent',
   'operation.start': 'idempotent',
   'operation.useEtcd': 'idempotent',
+  'outages.list': 'readOnly',
   'peer.archive': 'readOnly',
   'peer.claimTransfer': 'idempotent',
   'peer.deliveries': 'readOnly',

@@ -12,6 +12,12 @@ import {
   lastQuorumSchema,
   peerViewSchema,
 } from '../schemas/member/healing.js';
+import {
+  outageReportSchema,
+  outageReportsMax,
+  rejectedClientSchema,
+  rejectedClientsMax,
+} from '../schemas/member/outages.js';
 import { hexIdSchema } from '../schemas/scalars.js';
 
 export const healingMethods = defineMethods({
@@ -70,6 +76,20 @@ export const healingMethods = defineMethods({
     params: z.strictObject({}),
     result: z.strictObject({ files: z.array(rewrittenFileSchema).max(100) }),
   },
+  /** Returns this agent's reports on the outages and elections of the last `forMs`, from memory. */
+  'outages.list': {
+    roles: ['coordinator'],
+    params: z.strictObject({ forMs: z.number().min(0) }),
+    result: z.object({ reports: z.array(outageReportSchema).max(outageReportsMax) }),
+  },
+
+  /** Counts the failed TLS handshakes of the last minutes in etcd's log. Takes at most a second. */
+  'clients.rejected': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.object({ clients: z.array(rejectedClientSchema).max(rejectedClientsMax) }),
+  },
+
   /** Returns events with a sequence number above `after`, oldest first. Pass 0 to start at the oldest retained event. */
   'events.read': {
     roles: ['coordinator'],

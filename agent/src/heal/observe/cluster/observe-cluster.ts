@@ -29,6 +29,9 @@ export interface EndpointObservation {
   /** The durations of the status request and the linearizable read, even if they failed. Only for the local etcd. */
   readonly responseMs?: number;
   readonly readMs?: number;
+  /** When the queries began and ended, on the monotonic clock. */
+  readonly fromMs?: number;
+  readonly untilMs?: number;
 }
 
 export type PeerObservation = { readonly node: string } & (
@@ -144,7 +147,9 @@ async function observeAnyOf(
   options: ObservationOptions,
   host: Timer,
 ): Promise<EndpointObservation> {
-  const observation = await observeEndpoint(node, first!, options, host);
+  const fromMs = host.clock.monotonicMs();
+  const response = await observeEndpoint(node, first!, options, host);
+  const observation = { ...response, fromMs, untilMs: host.clock.monotonicMs() };
   if (others.length === 0 || observation.status !== undefined) return observation;
   const elsewhere = await observeAnyOf(node, others, options, host);
   return elsewhere.status === undefined ? observation : elsewhere;

@@ -1,4 +1,4 @@
-/** Records each outage of another node, and raises `repeatedOutages`. No healing rule or command depends on it. */
+/** Counts the outages of the other nodes, and raises `repeatedOutages`. No healing rule or command depends on it. */
 import type { HealAssessment } from '../../heal/assessment.js';
 import type { Healer } from '../../heal/healer.js';
 import { countOutages, noOutages, type OutageHistory } from './plan/count-outages.js';
@@ -8,7 +8,7 @@ const nodesMax = 7;
 
 /** Returns the function to call with each assessment of the healing loop. */
 export function watchOutages(
-  healer: Pick<Healer, 'conditions' | 'events' | 'nowMs'>,
+  healer: Pick<Healer, 'conditions' | 'nowMs'>,
   isChanging: () => boolean,
 ): (assessment: HealAssessment) => void {
   let histories = new Map<string, OutageHistory>();
@@ -27,12 +27,7 @@ export function watchOutages(
     for (const peer of peers) {
       if (localNode.removedBy !== undefined || localNode.removed.includes(peer.node)) continue;
       const before = previous.get(peer.node) ?? noOutages;
-      const after = countOutages(before, peer, poll);
-      histories.set(peer.node, after);
-      if (before.isInService && after.outagesMs.at(-1) === poll.nowMs) {
-        const message = `${peer.node} has lost its connection: outage ${after.outagesMs.length} within an hour`;
-        void healer.events.record('waiting', 'outage', message);
-      }
+      histories.set(peer.node, countOutages(before, peer, poll));
     }
     const repeated = [...histories].filter(([, { isRepeated }]) => isRepeated).slice(0, nodesMax);
     if (repeated.length === 0) return healer.conditions.clear('repeatedOutages');

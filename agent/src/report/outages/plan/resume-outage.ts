@@ -1,0 +1,50 @@
+/** Decides which outage of the local member a starting agent inherits. Times are on the wall clock. */
+
+import { outageReportSchema } from '@etcd-agent/protocol';
+import { z } from 'zod';
+import type { NamedCause } from './outage-cause.js';
+import type { Interval } from './own-outages.js';
+
+export const outageMemorySchema = z.object({
+  bootId: z.string(),
+  /** When the member had last served at the time of writing. Absent if it never has. */
+  servedMs: z.number().optional(),
+  /** Set only by an orderly stop of the agent. `work` is the command that was running. */
+  stop: z.object({ work: z.string().optional() }).optional(),
+  open: z.array(outageReportSchema),
+});
+export type OutageMemory = z.infer<typeof outageMemorySchema>;
+
+/** A running agent saves the time of a served read at least this often. */
+const savedMsMax = 90_000;
+/** A shutdown stops etcd or the network at most this long before it stops the agent. */
+const shutdownMsMax = 30_000;
+
+interface AgentStart {
+  readonly member: string;
+  readonly bootId: string;
+  readonly servedMs: number;
+  /** When etcd was started, or the current time if it is not running. */
+  readonly etcdStartMs: number;
+}
+
+export function resumeOutage(memory: OutageMemory, start: AgentStart): Interval | undefined {
+  const { member, bootId, etcdStartMs } = start;
+  const { stop } = memory;
+  const open = memory.open.find((each) => each.member === member);
+  if (memory.bootId === bootId) return open;
+  const reboot: NamedCause =
+    stop?.work === undefined ? { cause: 'reboot', detail: '' } : { cause: 'planned', detail: stop.work };
+  if (open !== undefined) {
+    const isShutdown =
+      stop !== undefined &&
+      ['stopped', 'unknown'].includes(open.cause) &&
+      open.stillDownMs - open.downMs < shutdownMsMax;
+    return isShutdown ? { ...open, ...reboot } : open;
+  }
+  // The clock may be behind after a boot.
+  const servedMs = Math.min(start.servedMs, etcdStartMs);
+  // etcd may have outlived a stopped agent by any time.
+  const downMs = stop === undefined ? Math.min(servedMs + savedMsMax, etcdStartMs) : etcdStartMs;
+  return { ...reboot, member, basis: 'own', servedMs, downMs, stillDownMs: etcdStartMs };
+}

@@ -1,0 +1,34 @@
+/** Reads the recent TLS rejections from etcd's log. The limits keep a flood of them from delaying the agent. */
+import { setTimeout } from 'node:timers/promises';
+import { rejectedConnections } from '@etcd-agent/etcd';
+import { recentUnitLines } from '@etcd-agent/platform';
+import { type RejectedClient, rejectedClientsMax, rejectionsPeriodMs } from '@etcd-agent/protocol';
+import type { Healer } from '../../heal/healer.js';
+import type { AgentHost } from '../../host/agent-host.js';
+
+/** About 2,000 lines. */
+const logBytesMax = 512 * 1024;
+const timeoutMs = 1_000;
+
+export async function readRejectedClients(
+  { services, files, clock }: AgentHost,
+  healer: Healer,
+): Promise<RejectedClient[]> {
+  const assessment = healer.lastAssessment();
+  if (assessment === undefined) return [];
+  // An earlier process may have had other certificates, and an adoption probes it without one.
+  const { wallMs, service } = assessment.observed;
+  const sinceMs = Math.max(clock.now().getTime() - rejectionsPeriodMs, wallMs - service.upMs);
+  const { name, logFile } = services.describe();
+  const read =
+    logFile === undefined
+      ? recentUnitLines(name, sinceMs, { bytesMax: logBytesMax, timeoutMs: timeoutMs - 200 }).then(
+          ({ lines }) => lines,
+        )
+      : files.readTail(logFile, logBytesMax).then((text) => text.split('\n'));
+  // Not even SIGKILL ends a read from a stalled disk.
+  const lines = await Promise.race([read.catch(() => []), setTimeout(timeoutMs, [], { ref: false })]);
+  return rejectedConnections(lines, sinceMs)
+    .slice(0, rejectedClientsMax)
+    .map(({ address, reason, count }) => ({ address, reason, count }));
+}

@@ -1,0 +1,88 @@
+/** What clients experienced: the periods in which a member did not serve, and the connections that it rejected. */
+import { z } from 'zod';
+
+/** If the members of one outage disagree, the earlier cause wins, because the later ones can be its symptoms. */
+export const outageCauses = [
+  'reboot',
+  'outOfMemory',
+  'exit',
+  'stopped',
+  'paused',
+  'disk',
+  'defrag',
+  'alarm',
+  'planned',
+  'unreachable',
+  'cutOff',
+  'peerTraffic',
+  'unknown',
+] as const;
+export type OutageCause = (typeof outageCauses)[number];
+
+/** The rule of the events whose evidence is an `OutageReport`. */
+export const outageReportRule = 'memberOutage';
+export const outageReportsMax = 1_000;
+/** A shorter outage is listed only if etcd exited, or if the whole cluster or its leader was affected. */
+export const outageMsMin = 10_000;
+
+/** In Unix milliseconds. The outage began between the first two times, and ended between the last two. */
+const outageBoundsSchema = z.object({
+  servedMs: z.number(),
+  downMs: z.number(),
+  stillDownMs: z.number(),
+  /** Absent while the outage continues. */
+  backMs: z.number().exactOptional(),
+});
+export type OutageBounds = z.infer<typeof outageBoundsSchema>;
+
+/** One agent's account of one member. */
+export const outageReportSchema = outageBoundsSchema.extend({
+  member: z.string().max(100),
+  /**
+   * - `own`: the agent's own member did not serve.
+   * - `timer`: the agent did not run, and apparently neither did etcd.
+   * - `agentTimer`: the agent did not run, but etcd apparently did.
+   * - `witness`: another host was unreachable while the agent's own member served.
+   * - `minority`: the same, but the agent may have been the one that was cut off.
+   * - `election`: `member` led the term before `term`.
+   */
+  basis: z.enum(['own', 'timer', 'agentTimer', 'witness', 'minority', 'election']),
+  cause: z.enum(outageCauses).catch('unknown'),
+  detail: z.string().max(500),
+  voters: z.int().min(1),
+  term: z.number().exactOptional(),
+  leader: z.string().max(100).exactOptional(),
+});
+export type OutageReport = z.infer<typeof outageReportSchema>;
+
+export const rejectionsPeriodMs = 5 * 60_000;
+export const rejectedClientsMax = 50;
+
+export const rejectedClientSchema = z.object({
+  address: z.string().max(100),
+  reason: z.string().max(40),
+  count: z.int().min(1),
+});
+export type RejectedClient = z.infer<typeof rejectedClientSchema>;
+
+/** Converts the times to another clock. */
+export function shiftOutage<T extends OutageBounds>(outage: T, byMs: number): T {
+  const { servedMs, downMs, stillDownMs, backMs } = outage;
+  const shift = (atMs: number) => Math.round(atMs + byMs);
+  return {
+    ...outage,
+    servedMs: shift(servedMs),
+    downMs: shift(downMs),
+    stillDownMs: shift(stillDownMs),
+    ...(backMs !== undefined && { backMs: shift(backMs) }),
+  };
+}
+
+/** Formats the length as a range, because polls notice an outage some seconds late. */
+export function outageLengthText({ servedMs, downMs, stillDownMs, backMs }: OutageBounds): string {
+  const minMs = stillDownMs - downMs;
+  const [unit, unitMs] = minMs >= 600_000 ? ['min', 60_000] : ['s', 1_000];
+  const min = Math.floor(minMs / unitMs);
+  if (backMs === undefined) return `at least ${min} ${unit}`;
+  return `${min === 0 ? 'up' : min} to ${Math.ceil((backMs - servedMs) / unitMs)} ${unit}`;
+}
