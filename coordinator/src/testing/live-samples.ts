@@ -118,6 +118,7 @@ function sample(change: Partial<LiveCluster>): LiveStatusDocument {
       ...['etcd CA', 'peer CA', 'agent CA'].map((name) => certificate('coordinator', name, 3_646)),
     ],
     timeline: history,
+    outages: [],
     ...change,
   };
   return { sentAt: ago(0), staleAfterMs: 15_000, cluster, error: null };

@@ -4,6 +4,9 @@ import { formatSlowness, type HealStatus, type MemberLatency, type Problem } fro
 import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { ageText } from '../../base/durations.js';
+import type { RefusedRequests } from '../../cluster/members/refused-requests.js';
+import { affects } from '../../cluster/outages/merge-outages.js';
+import { outageRow, utcText } from '../../cluster/outages/outage-text.js';
 import { namesOf } from '../../cluster/status/cluster-summary.js';
 import type { Diagnosis } from '../../cluster/status/diagnose.js';
 import { postponedHealingText, repairProgressText } from '../../cluster/status/healing-text.js';
@@ -13,10 +16,13 @@ import type { DifferingKeys } from '../../operations/data/dispute/differing-keys
 import { reachabilityTable } from './reachability.js';
 
 /** A member can wait for another node's problem, such as a lost quorum, so only a serving one omits those. */
-export function problemsAffecting(node: string, { problems, nodes }: Diagnosis): Problem[] {
+export function problemsAffecting(node: string, { problems, nodes, outages }: Diagnosis): Problem[] {
+  const hadOutage = outages.some((outage) => outage.cause !== 'planned' && affects(outage, node));
   const isWaiting = nodes.some(({ name, serves }) => name === node && !serves);
-  const isShared = ({ nodes, severity }: Problem) =>
-    nodes.length === 0 || severity === 'critical' || (severity === 'warning' && isWaiting);
+  const isShared = ({ id, nodes, severity }: Problem) =>
+    (nodes.length === 0 && (id !== 'recentOutage' || hadOutage)) ||
+    severity === 'critical' ||
+    (severity === 'warning' && isWaiting);
   return problems.filter((problem) => problem.nodes.includes(node) || isShared(problem));
 }
 
@@ -25,6 +31,7 @@ export function explainSections(
   node: string,
   diagnosis: Diagnosis,
   differingKeys?: DifferingKeys,
+  refusedRequests: readonly RefusedRequests[] = [],
 ): readonly { head: string; lines: readonly string[] }[] {
   const { facts, agents, reachability, nodes } = diagnosis;
   const failure = facts.agents.failures.find((each) => each.node === node);
@@ -49,6 +56,18 @@ export function explainSections(
       lines: rows.some(({ by }) => by !== node)
         ? reachabilityTable([node], rows, namesOf(agents)).split('\n')
         : [],
+    },
+    {
+      head: 'Outages in the last 24 hours',
+      lines: diagnosis.outages
+        .filter((outage) => affects(outage, node))
+        .map((outage) => `${utcText(outage.downMs)}: ${outageRow(outage).text}`),
+    },
+    {
+      head: 'Requests refused since etcd started',
+      lines: refusedRequests.map(
+        ({ method, code, count, meaning }) => `${count} ${method} (${code}): ${meaning}`,
+      ),
     },
     { head: 'Next', lines: plannedWork(node, healing, diagnosis) },
     { head: 'Waiting for', lines: (state?.waits ?? healing?.waiting ?? []).map(postponedHealingText) },

@@ -4,6 +4,7 @@ import { quorum } from '@etcd-agent/etcd';
 import { type HealStatus, type MemberLatency, needsOperator } from '@etcd-agent/protocol';
 import type { LiveAgentActivity, LiveCluster, LiveLink, LiveNode } from '../../cluster/live/document.js';
 import { findNetworkPartition, linkState } from '../../cluster/live/network.js';
+import { outageRow } from '../../cluster/outages/outage-text.js';
 import { isRestartPending, pendingRestartText } from '../../cluster/specs/plan/pending-restart.js';
 import type { Diagnosis } from '../../cluster/status/diagnose.js';
 import { repairProgressText } from '../../cluster/status/healing-text.js';
@@ -43,6 +44,7 @@ export function buildLiveCluster(found: Diagnosis, { quotas, ...live }: LiveClus
     health: { state: headline.state, findings: headline.findings },
     quorum: { ...found.quorum, needed: quorum(found.quorum.voters) },
     problems: found.problems,
+    outages: found.outages.map(outageRow),
     nodes,
     links,
     partition: findNetworkPartition(names, links),

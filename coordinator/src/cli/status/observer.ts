@@ -110,7 +110,7 @@ async function observeOnce(session: LiveStatusSession): Promise<StatusObservatio
   const connected = diagnosis.agents.filter((agent) => agent.connected).map(({ name }) => name);
   const [quotas, timeline] = await Promise.all([
     session.quotas(cluster, diagnosis.facts.observed?.endpoints ?? []),
-    session.timeline(connected, running !== null),
+    session.timeline(connected, running !== null, diagnosis.outages),
   ]);
   return {
     cluster: buildLiveCluster(diagnosis, { observedAt, runningCommand: running, quotas, timeline }),

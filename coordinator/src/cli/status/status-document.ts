@@ -2,8 +2,10 @@
 
 import { actionTexts, type Problem } from '@etcd-agent/protocol';
 import type { CommandView } from '../../base/view.js';
+import { outageRow } from '../../cluster/outages/outage-text.js';
 import { isPartlyAdopted } from '../../cluster/status/cluster-summary.js';
 import type { Diagnosis } from '../../cluster/status/diagnose.js';
+import { rejectedClients } from '../../cluster/status/findings/clients.js';
 import { recentCrashes } from '../../cluster/status/findings/healing.js';
 import { missedQuotaChange, nearQuota } from '../../cluster/status/findings/storage.js';
 
@@ -50,6 +52,8 @@ export function statusDocument(diagnosis: Diagnosis): NonNullable<CommandView['d
     nearQuota: nearQuota(facts) ?? null,
     lowDisks: waitsOf('lowDiskSpace'),
     recentCrashes: recentCrashes(diagnosis),
+    outages: diagnosis.outages.map(outageRow),
+    rejectedClients: rejectedClients(diagnosis),
     rewrittenFiles: reports.flatMap(
       ({ node, rewritten }) => rewritten?.files.map((file) => ({ node, ...file })) ?? [],
     ),

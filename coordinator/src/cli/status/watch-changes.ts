@@ -7,7 +7,8 @@ import type { StatusObservation } from './observer.js';
 import { clusterStateLines, isLiveDocumentStale, timelineLine } from './watch-frame.js';
 
 /** Values that change all the time in a healthy cluster, and do not count as a change. */
-const volatileField = /Ms$|^(observedAt|timeline|latency|database|dbSize|raftIndex|daysLeft|newest)$/;
+const volatileField =
+  /Ms$|^(observedAt|timeline|outages|rejectedClients|latency|database|dbSize|raftIndex|daysLeft|newest)$/;
 const durationInText = /\b(\d+(\.\d+)? ?(ms|s|min|m|h|d) ?)+\b/g;
 /** Evidence has ages, counters and sizes. Only its words count as a change. */
 const evidenceFields = ['detail', 'reason', 'cause', 'text'];

@@ -5,6 +5,10 @@ import { queryAgents, withAgents } from '../agents/query-agents.js';
 import { connectToNode } from '../link/connect-node.js';
 import { toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
+import { endOf } from '../outages/member-outages.js';
+import { affects, type Outage } from '../outages/merge-outages.js';
+import { outageEvent } from '../outages/outage-text.js';
+import { readOutages, recentOutagesMs } from '../outages/read-outages.js';
 import { type Cluster, clusterLinkCredentials, nodeAddressOf, openCluster } from '../record/open-cluster.js';
 import {
   type EventFilter,
@@ -26,6 +30,7 @@ export interface EventQuery {
 export async function queryEvents(stateDir: string, query: EventQuery) {
   const cluster = await openCluster(stateDir);
   const limit = limitOf(query);
+  const outages = outagesOf(cluster, query);
   const responses = await withAgents(cluster, nodeAddressesOf(cluster, query), (connections) =>
     queryAgents(connections, async (link) => {
       const [found, status] = await Promise.all([
@@ -35,8 +40,13 @@ export async function queryEvents(stateDir: string, query: EventQuery) {
       return { ...found, waiting: status?.waiting ?? [] };
     }),
   );
-  const all = mergeEventsByTime(responses.responded.flatMap(({ value }) => value.events));
-  const shown = limit === undefined ? all : all.slice(-limit);
+  const rows = (await outages).map((outage) => outageEvent(outage, query.node));
+  const all = mergeEventsByTime([...responses.responded.flatMap(({ value }) => value.events), ...rows]);
+  // A night of routine events must not hide an outage.
+  const shown = all.filter(
+    (event, at) =>
+      at >= all.length - (limit ?? all.length) || (query.limit === undefined && rows.includes(event)),
+  );
   return { shown, answers: responses };
 }
 
@@ -53,7 +63,7 @@ export async function streamEvents(
     credentials: await clusterLinkCredentials(cluster),
     mayEnrol: false,
   };
-  await followAgentEvents({
+  const events = followAgentEvents({
     nodeAddresses: nodeAddressesOf(cluster, query),
     connect: async (nodeAddress) => {
       try {
@@ -65,6 +75,39 @@ export async function streamEvents(
     filter: { limit: limitOf(query), sinceMs: momentOf(query, 0) },
     ...sink,
   });
+  // The end of the stream does not wait for a connection to a dead host.
+  void followOutages(cluster, query, sink);
+  await events;
+}
+
+/** By then, every agent has noticed the end of an outage. */
+const settledMs = 10_000;
+
+/** Emits each outage once, after it has ended. */
+async function followOutages(
+  cluster: Cluster,
+  query: EventQuery,
+  { emit, signal }: Pick<FollowEventsOptions, 'emit' | 'signal'>,
+): Promise<void> {
+  let emittedMs = query.limit === undefined ? 0 : Date.now();
+  while (!signal.aborted) {
+    const untilMs = Date.now() - settledMs;
+    const outages = await outagesOf(cluster, {
+      ...query,
+      sinceMs: emittedMs === 0 ? query.sinceMs : recentOutagesMs,
+    });
+    const ended = outages.filter((outage) => endOf(outage) > emittedMs && endOf(outage) <= untilMs);
+    emit(ended.map((outage) => outageEvent(outage, query.node)));
+    emittedMs = Math.max(1, emittedMs, ...ended.map(endOf));
+    await sleepUnlessAborted(settledMs, signal);
+  }
+}
+
+/** Never rejects, because the query for the events reports the same failures. */
+async function outagesOf(cluster: Cluster, { node, sinceMs, limit }: EventQuery): Promise<Outage[]> {
+  const forMs = sinceMs ?? (limit === undefined ? recentOutagesMs : Date.now());
+  const outages = await readOutages(cluster, forMs).catch(() => []);
+  return outages.filter((outage) => node === undefined || affects(outage, node));
 }
 
 function nodeAddressesOf(cluster: Cluster, { node }: EventQuery) {

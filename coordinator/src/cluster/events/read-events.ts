@@ -1,5 +1,5 @@
 /** Reads events from one agent: either the most recent events or those logged since the previous poll. */
-import { type AgentEvent, eventsPageMax } from '@etcd-agent/protocol';
+import { type AgentEvent, eventsPageMax, outageReportRule } from '@etcd-agent/protocol';
 import type { NodeLink } from '../link/dial-node.js';
 
 export type NodeEvent = AgentEvent & { readonly node: string };
@@ -9,6 +9,7 @@ export interface EventFilter {
   readonly sinceMs: number | undefined;
   /** Maximum number of events to return. If more events match, only the most recent are returned. */
   readonly limit: number | undefined;
+  readonly includesOutageReports?: true;
 }
 
 type Agent = Pick<NodeLink, 'call' | 'nodeAddress'>;
@@ -16,7 +17,7 @@ type Agent = Pick<NodeLink, 'call' | 'nodeAddress'>;
 /** Returns the most recent events that match the filter, paging backward from the end to avoid fetching the whole log. */
 export async function readNewestEvents(
   agent: Agent,
-  { sinceMs, limit }: EventFilter,
+  { sinceMs, limit, includesOutageReports }: EventFilter,
 ): Promise<{ readonly events: readonly NodeEvent[]; readonly newest: number }> {
   const { newest } = await agent.call('events.read', { after: 0, limit: 1 });
   const found: NodeEvent[] = [];
@@ -24,7 +25,7 @@ export async function readNewestEvents(
   while (above > 0 && (limit === undefined || found.length < limit)) {
     const after = Math.max(0, above - eventsPageMax);
     const page = (await readPage(agent, after)).filter(({ seq }) => seq <= above);
-    found.unshift(...page);
+    found.unshift(...page.filter((event) => includesOutageReports || !isOutageReport(event)));
     const [first] = page;
     // Stop if the page is empty or contains events older than `sinceMs`. An empty page means that the agent has
     // discarded the earlier events.
@@ -49,7 +50,7 @@ export async function readEventsAfter(
   while (last < newest) {
     const page = await readPage(agent, last);
     if (page.length === 0) break;
-    events.push(...page);
+    events.push(...page.filter((event) => !isOutageReport(event)));
     last = page.at(-1)!.seq;
     newest = Math.max(newest, last);
   }
@@ -66,4 +67,16 @@ export function mergeEventsByTime(events: readonly NodeEvent[]): NodeEvent[] {
   return [...events].sort(
     (a, b) => Date.parse(a.at) - Date.parse(b.at) || a.node.localeCompare(b.node) || a.seq - b.seq,
   );
+}
+
+/** Smaller clock offsets are mostly measurement error, which would reorder events. */
+const offsetMsMin = 1_000;
+
+export function significantOffsetMs({ offsetMs, uncertainMs }: NodeLink['clock']): number {
+  return Math.abs(offsetMs) - uncertainMs > offsetMsMin ? offsetMs : 0;
+}
+
+/** Such events are shown only after they have been merged with those of the other agents. */
+function isOutageReport({ rule }: Pick<AgentEvent, 'rule'>): boolean {
+  return rule === outageReportRule;
 }

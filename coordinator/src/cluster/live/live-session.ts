@@ -3,6 +3,7 @@ import { readAdminCredentials } from '../../store/ca/authority.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import type { EndpointView } from '../members/probe-members.js';
 import { readRunningQuota } from '../members/running-quota.js';
+import type { Outage } from '../outages/merge-outages.js';
 import { type Cluster, type ClusterSession, readCluster } from '../record/open-cluster.js';
 import { AgentLinkPool } from './agent-links.js';
 import type { TimelineEntry } from './document.js';
@@ -57,10 +58,14 @@ export class LiveStatusSession implements ClusterSession {
   }
 
   /** Reads new events from the agents in `connected`, and returns the timeline. */
-  async timeline(connected: readonly string[], isCommandRunning: boolean): Promise<TimelineEntry[]> {
+  async timeline(
+    connected: readonly string[],
+    isCommandRunning: boolean,
+    outages: readonly Outage[],
+  ): Promise<TimelineEntry[]> {
     const links = this.agents.open().filter(({ nodeAddress }) => connected.includes(nodeAddress.name));
     await this.history.readEvents(links);
-    return this.history.entries(isCommandRunning);
+    return this.history.entries(isCommandRunning, outages);
   }
 
   /** Closes all connections. The next observation opens new ones. */

@@ -19,7 +19,10 @@ const simultaneousMs = 1_000;
 
 /** Successful backups and deliveries recur on a schedule, and would push the repairs out of the timeline. */
 export function isRoutineEvent({ kind, rule }: Pick<AgentEvent, 'kind' | 'rule'>): boolean {
-  return ['snapshot', 'upload', 'webhook'].includes(rule) && (kind === 'decided' || kind === 'done');
+  return (
+    ['snapshot', 'upload', 'webhook', 'archive', 'diskBudget'].includes(rule) &&
+    (kind === 'decided' || kind === 'done')
+  );
 }
 
 /** `events` and the result are newest first. */

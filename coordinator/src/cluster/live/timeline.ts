@@ -2,8 +2,10 @@
 import { linuxFiles } from '@etcd-agent/platform';
 import { type AuditRecord, parseAuditLog } from '../../store/audit/audit-log.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import { readEventsAfter, readNewestEvents } from '../events/read-events.js';
+import { readEventsAfter, readNewestEvents, significantOffsetMs } from '../events/read-events.js';
 import type { NodeLink } from '../link/dial-node.js';
+import type { Outage } from '../outages/merge-outages.js';
+import { outageEntry } from '../outages/outage-text.js';
 import type { TimelineEntry } from './document.js';
 import { liveStatusLimits } from './limits.js';
 import {
@@ -14,9 +16,6 @@ import {
 } from './summarize-events.js';
 
 type Agent = Pick<NodeLink, 'call' | 'nodeAddress' | 'certificateSha256' | 'clock'>;
-
-/** Smaller clock offsets are mostly measurement error, which would reorder events. */
-const offsetMsMin = 1_000;
 
 export class EventTimeline {
   private events: NodeEvent[] = [];
@@ -42,10 +41,12 @@ export class EventTimeline {
     this.events = newestFirst([...read.flat(), ...this.events]);
   }
 
-  entries(isCommandRunning: boolean): TimelineEntry[] {
+  entries(isCommandRunning: boolean, outages: readonly Outage[] = []): TimelineEntry[] {
     const running = isCommandRunning ? this.commands.findLast(({ endedAt }) => !endedAt) : undefined;
     const commands = this.commands.map((record) => commandEntry(record, record === running));
-    return mergeEntriesAcrossNodes(newestFirst([...summarizeEvents(this.events), ...commands.reverse()]));
+    return mergeEntriesAcrossNodes(
+      newestFirst([...summarizeEvents(this.events), ...commands.reverse(), ...outages.map(outageEntry)]),
+    );
   }
 
   private async newEventsOf(agent: Agent): Promise<NodeEvent[]> {
@@ -57,7 +58,7 @@ export class EventTimeline {
         ? await readEventsAfter(agent, cursor.seq)
         : await readNewestEvents(agent, { sinceMs: undefined, limit: liveStatusLimits.timelineEntriesMax });
     this.cursors.set(nodeAddress.name, { certificate, seq: newest });
-    const offsetMs = Math.abs(clock.offsetMs) - clock.uncertainMs > offsetMsMin ? clock.offsetMs : 0;
+    const offsetMs = significantOffsetMs(clock);
     return events
       .filter((event) => !isRoutineEvent(event))
       .reverse()

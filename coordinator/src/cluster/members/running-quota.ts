@@ -7,7 +7,7 @@ import { etcdNetwork } from './etcd-network.js';
 import type { AdminCredentials } from './probe-members.js';
 
 /** Time and size limits for the metrics request. A typical response is only a few hundred kilobytes. */
-const metricsLimits = { msMax: 5_000, bytesMax: 8 * 1024 * 1024 };
+export const metricsLimits = { msMax: 5_000, bytesMax: 8 * 1024 * 1024 };
 
 /** Returns the quota in bytes, or undefined if the member is unreachable or does not report it. */
 export async function readRunningQuota(

@@ -5,6 +5,7 @@ import type { HealStatus } from '@etcd-agent/protocol';
 import type { ExitCodeName } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { type EndpointView, memberConnectivity } from '../members/probe-members.js';
+import { mergeOutages, type Outage } from '../outages/merge-outages.js';
 import { type AlarmRow, alarmRows } from './alarms.js';
 import { type LogArchiveStatus, logArchiveStatus } from './backups/archived-log.js';
 import type { DiskBudgetRow } from './backups/disk-budgets.js';
@@ -71,6 +72,8 @@ export interface ClusterSummary {
   readonly certificates: readonly CertificateView[];
   readonly trust: TlsTrustDiagnosis;
   readonly diskBudgets: readonly DiskBudgetRow[];
+  /** The last 24 hours, oldest first. */
+  readonly outages: readonly Outage[];
   readonly hardening: readonly HardeningItem[];
 }
 
@@ -146,6 +149,7 @@ export function clusterSummary(facts: ClusterStatusInputs): ClusterSummary {
     ),
     certificates: certificateRows([...agents.certificates, ...facts.certificates], facts.at),
     trust,
+    outages: mergeOutages(agents.reports),
     hardening: isPartlyAdopted(record) ? [] : hardeningOf(facts),
   };
 }

@@ -13,6 +13,7 @@ import {
   findUnfinishedChange,
   shouldResumeFirst,
 } from './findings/changes.js';
+import { findClientNotes } from './findings/clients.js';
 import { findHealingNotes } from './findings/healing.js';
 import { findOutdatedNodes } from './findings/missed-change.js';
 import { findNodeProblems } from './findings/nodes.js';
@@ -81,6 +82,7 @@ function findProblems(summary: ClusterSummary): ClusterProblem[] {
     ...findHealingNotes(summary),
     ...findStateDirNotes(summary),
     ...findDifferentBuilds(summary),
+    ...findClientNotes(summary),
   ]);
 }
 

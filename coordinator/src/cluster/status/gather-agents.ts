@@ -20,6 +20,7 @@ import type { AgentConnections } from '../link/connect.js';
 import { isNotEnrolled, SlowAgentFailure, toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { OutdatedCaFailure } from '../link/missed-rotation.js';
+import { queryOutages, recentOutagesMs } from '../outages/read-outages.js';
 import type { Cluster } from '../record/open-cluster.js';
 import { queryAgentUploads } from './backups/gather-uploads.js';
 import { queryLatency } from './latency.js';
@@ -153,8 +154,9 @@ function failureKind(failure: Failure): AgentFailure['kind'] {
 }
 
 /** Only the observation is required. Any other response is undefined if the call fails or the agent is too old for it. */
-function queryAgent(link: NodeLink, { topology }: Cluster, isAdopted: boolean) {
+function queryAgent(link: NodeLink, { topology, session }: Cluster, isAdopted: boolean) {
   const { snapshots, webhook } = topology;
+  const readRejected = () => optional(link.call('clients.rejected', {}));
   return awaitFields({
     node: link.nodeAddress.name,
     // The coordinator queries etcd itself, so the agent need not open a connection to it.
@@ -164,6 +166,8 @@ function queryAgent(link: NodeLink, { topology }: Cluster, isAdopted: boolean) {
     waitDurations: optional(link.call('heal.durations', {})),
     latency: queryLatency(link),
     rewritten: optional(link.call('files.rewritten', {})),
+    outages: queryOutages(link, recentOutagesMs),
+    rejected: session?.recent(`rejected ${link.nodeAddress.name}`, readRejected) ?? readRejected(),
     uploads: snapshots?.s3 && queryAgentUploads(link, snapshots.s3),
     webhook: webhook && queryWebhookStatus(link),
     log: snapshots?.continuous ? optional(link.call('peer.archive', {})) : undefined,

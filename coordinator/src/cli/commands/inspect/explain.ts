@@ -4,6 +4,9 @@ import type { CommandContext } from '../../../base/context.js';
 import type { ExitCodeName } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
 import { memberEndpoints } from '../../../cluster/members/member-clients.js';
+import { readRefusedRequests } from '../../../cluster/members/refused-requests.js';
+import { affects } from '../../../cluster/outages/merge-outages.js';
+import { outageRow } from '../../../cluster/outages/outage-text.js';
 import { type Cluster, nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import { diagnose } from '../../../cluster/status/diagnose.js';
 import { gatherStatus } from '../../../cluster/status/gather.js';
@@ -19,15 +22,22 @@ export async function explainHandler(
   { node }: CliOptions<'explain'>,
 ): Promise<CommandView> {
   const cluster = await openCluster(stateDir);
-  const { address } = nodeAddressOf(cluster, node, 'explain');
-  const diagnosis = diagnose(await gatherStatus(cluster));
+  const { address, clientURL } = nodeAddressOf(cluster, node, 'explain');
+  const [facts, refusedRequests] = await Promise.all([
+    gatherStatus(cluster),
+    readAdminCredentials(cluster.state).then(
+      (credentials) => readRefusedRequests(clientURL, credentials),
+      () => [],
+    ),
+  ]);
+  const diagnosis = diagnose(facts);
   const { reports, failures } = diagnosis.facts.agents;
   const report = reports.find((each) => each.node === node);
   const dispute = diagnosis.nodes.flatMap(({ waits }) => waits).find(({ rule }) => rule === 'dataDisputed');
   if (dispute !== undefined) terminal.show('comparing the keys of the members that differ');
   const differingKeys = dispute && (await compareSides(cluster, dispute));
   const problems = problemsAffecting(node, diagnosis);
-  const sections = explainSections(node, diagnosis, differingKeys);
+  const sections = explainSections(node, diagnosis, differingKeys, refusedRequests);
   return {
     document: {
       kind: 'Explain',
@@ -39,6 +49,8 @@ export async function explainHandler(
       latency: report?.latency ?? null,
       sights: diagnosis.reachability.filter((row) => row.node === node && row.by !== node),
       ...(differingKeys === undefined ? {} : { differingKeys }),
+      outages: diagnosis.outages.filter((outage) => affects(outage, node)).map(outageRow),
+      refusedRequests,
       advice: problems.flatMap(actionTexts),
     },
     table: paragraphs([

@@ -120,7 +120,9 @@ async function filesOfNode(link: NodeLink): Promise<{ version: string; files: re
   const [observation, healing, recent, agentLog, etcdLog] = await Promise.all([
     orError(() => link.call('node.observe', {})),
     orError(() => link.call('heal.status', {})),
-    orError(() => readNewestEvents(link, { limit: eventsMax, sinceMs: undefined })),
+    orError(() =>
+      readNewestEvents(link, { limit: eventsMax, sinceMs: undefined, includesOutageReports: true }),
+    ),
     log('agent'),
     log('etcd'),
   ]);

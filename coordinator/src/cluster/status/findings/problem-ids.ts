@@ -42,6 +42,8 @@ export const coordinatorProblemIds = [
   'healingPaused',
   'watchMode',
   'recentCrashes',
+  'recentOutage',
+  'clientsRejected',
   'stateDamaged',
   'stateStale',
   'stateCaOutdated',

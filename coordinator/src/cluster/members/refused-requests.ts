@@ -1,0 +1,37 @@
+/** Counts the requests that a member has refused since it started, from its metrics. */
+
+import { etcdNetwork } from './etcd-network.js';
+import type { AdminCredentials } from './probe-members.js';
+import { metricsLimits } from './running-quota.js';
+
+export interface RefusedRequests {
+  readonly method: string;
+  readonly code: string;
+  readonly count: number;
+  readonly meaning: string;
+}
+
+/** The gRPC codes that point to the client's request. The others are timeouts, closed streams and elections. */
+const meanings: ReadonlyMap<string, string> = new Map([
+  ['PermissionDenied', "the user's roles do not allow it"],
+  ['Unauthenticated', 'the token has expired or is invalid'],
+  ['InvalidArgument', 'a wrong password, a missing user, or a request that is too large or invalid'],
+  ['ResourceExhausted', 'the quota is full, or the requests are too large or too many'],
+  ['OutOfRange', 'the revision has been compacted or does not exist yet'],
+]);
+
+/** Returns nothing if the member does not respond within a second. */
+export async function readRefusedRequests(
+  endpoint: string,
+  credentials: AdminCredentials,
+): Promise<RefusedRequests[]> {
+  const limits = { ...metricsLimits, msMax: 1_000 };
+  const metrics = await etcdNetwork.getText(`${endpoint}/metrics`, credentials, limits).catch(() => '');
+  const series = metrics.matchAll(
+    /^grpc_server_handled_total\{grpc_code="(\w+)",grpc_method="(\w+)".*\} ([1-9]\S*)$/gm,
+  );
+  return [...series].flatMap(([, code = '', method = '', count]) => {
+    const meaning = meanings.get(code);
+    return meaning === undefined ? [] : { method, code, count: Number(count), meaning };
+  });
+}

@@ -1,0 +1,107 @@
+/** Decides from all agents' reports when each member did not serve. This module has no side effects. */
+import { quorum } from '@etcd-agent/etcd';
+import type { OutageBounds, OutageReport } from '@etcd-agent/protocol';
+
+/** A report on the coordinator's clock, and the node that made it. */
+export type Report = OutageReport & { readonly by: string };
+
+/** An election makes the followers' reads fail for up to two timeouts. */
+const electionMsMax = 4_500;
+
+/** @param responding the nodes whose agents could report for themselves */
+export function memberOutages(reports: readonly Report[], responding: readonly string[]): Report[] {
+  const witnesses = reports.filter(({ basis }) => basis === 'witness' || basis === 'minority');
+  const own = reports
+    .filter(
+      (report) => report.basis === 'own' || (report.cause === 'paused' && isConfirmedPause(report, reports)),
+    )
+    .map((report) => narrow(report, about(report, witnesses)));
+  const outages = own.filter((report) => !isEchoOfPause(report, own));
+  for (const report of witnesses) {
+    const group = about(report, witnesses);
+    const observers = new Set(group.filter(({ basis }) => basis === 'witness').map(({ by }) => by));
+    // One observer alone may have lost only its own link.
+    const isCredible = responding.includes(report.member)
+      ? observers.size >= 2
+      : observers.size >= 1 ||
+        !about({ ...report, member: report.by }, witnesses).some(({ basis }) => basis === 'witness');
+    if (isCredible && about(report, outages).length === 0) outages.push(narrow(report, group));
+  }
+  return outages.filter((report) => !isElectionSymptom(report, outages, reports));
+}
+
+/** Whether the two can have coincided. */
+export function mayOverlap(a: OutageBounds, b: OutageBounds): boolean {
+  return a.servedMs < endOf(b) && b.servedMs < endOf(a);
+}
+
+export function endOf({ backMs }: OutageBounds): number {
+  return backMs ?? Number.POSITIVE_INFINITY;
+}
+
+/** The number of members without which there is no quorum. */
+export function criticalCount({ voters }: Report): number {
+  return voters - quorum(voters) + 1;
+}
+
+/** The other reports of the same outage of the same member. */
+function about(report: Report, others: readonly Report[]): Report[] {
+  return others.filter(
+    (each) =>
+      each.member === report.member && each.downMs <= endOf(report) && each.stillDownMs >= report.servedMs,
+  );
+}
+
+/** A late timer alone shows only that the agent did not run. */
+function isConfirmedPause(pause: Report, reports: readonly Report[]): boolean {
+  const concurrent = reports.filter((each) => mayOverlap(each, pause));
+  const isNoticed = concurrent.some(
+    ({ member, basis, cause }) =>
+      member === pause.member &&
+      (cause === 'unreachable' || (basis === 'election' && pause.basis === 'timer')),
+  );
+  const pauses = concurrent.filter(({ cause }) => cause === 'paused');
+  const isShared =
+    new Set(pauses.map(({ member }) => member)).size >= criticalCount(pause) &&
+    pauses.some(({ basis }) => basis !== 'agentTimer');
+  return isNoticed || (isShared && pause.stillDownMs - pause.downMs > electionMsMax);
+}
+
+/** A member that resumes fails a read or two while it catches up. */
+function isEchoOfPause(report: Report, own: readonly Report[]): boolean {
+  return isBrief(report) && about(report, own).some(({ cause }) => cause === 'paused');
+}
+
+/** A follower that waits for an election is part of the old leader's outage. */
+function isElectionSymptom(report: Report, outages: readonly Report[], reports: readonly Report[]): boolean {
+  if (!isBrief(report)) return false;
+  const leaders = reports
+    .filter((each) => each.basis === 'election' && mayOverlap(each, report))
+    .map(({ member }) => member);
+  return outages.some((each) => leaders.includes(each.member) && !isBrief(each) && mayOverlap(each, report));
+}
+
+function isBrief({ cause, downMs, stillDownMs }: Report): boolean {
+  return cause === 'unknown' && stillDownMs - downMs < electionMsMax;
+}
+
+/** A witness's failures do not prolong the outage, because its connection recovers later than the member. */
+function narrow(report: Report, witnesses: readonly Report[]): Report {
+  const bounds = withServedTimes(report, witnesses);
+  const failures = witnesses.map(({ downMs }) => downMs).filter((downMs) => downMs >= bounds.servedMs);
+  return { ...report, ...bounds, downMs: Math.min(report.downMs, ...failures) };
+}
+
+/** Tightens the outer bounds with the successful reads of `others`. */
+export function withServedTimes(bounds: OutageBounds, others: readonly OutageBounds[]): OutageBounds {
+  const { downMs, stillDownMs } = bounds;
+  const all = [bounds, ...others];
+  const servedMs = Math.max(...all.map((each) => each.servedMs).filter((atMs) => atMs <= downMs));
+  const backMs = Math.min(...all.map(endOf).filter((atMs) => atMs >= stillDownMs));
+  return {
+    servedMs: Number.isFinite(servedMs) ? servedMs : downMs,
+    downMs,
+    stillDownMs,
+    ...(Number.isFinite(backMs) && { backMs }),
+  };
+}
