@@ -1,9 +1,11 @@
 /** The agents' events and the operators' commands, newest first. */
+
 import type { LiveCluster, TimelineEntry } from '@etcd-agent/coordinator';
 import { useMemo, useState } from 'preact/hooks';
 import type { DisplayState } from '../model/states.js';
 import { formatDate, formatTime, formatTimeZone } from '../model/text.js';
 import { Icon } from './icon.js';
+import { OutageStrip } from './outage-strip.js';
 import { OptionPicker, Panel } from './panel.js';
 
 const sources = { all: 'All', agent: 'Agents', operator: 'Operators' } as const;
@@ -16,7 +18,8 @@ const kinds: Readonly<Record<TimelineEntry['kind'], DisplayState>> = {
   refused: { tone: 'warn', word: 'refused' },
 };
 
-export function Timeline({ cluster: { timeline, observedAt } }: { cluster: LiveCluster }) {
+export function Timeline({ cluster }: { cluster: LiveCluster }) {
+  const { timeline, observedAt } = cluster;
   const [source, setSource] = useState<keyof typeof sources>('all');
   // The page renders every second, and this is by far its longest list.
   const days = useMemo(() => {
@@ -44,6 +47,7 @@ export function Timeline({ cluster: { timeline, observedAt } }: { cluster: LiveC
   );
   return (
     <Panel id="timeline" title="Timeline" aside={filter}>
+      <OutageStrip cluster={cluster} />
       {days.length === 0 ? <p class="empty">No repairs or changes have been recorded.</p> : days}
     </Panel>
   );
@@ -60,7 +64,9 @@ function Entry({ entry: { at, nodes, kind, rule, title, text } }: { entry: Timel
           <strong class={rule === null ? 'typed' : ''} title={rule ?? undefined}>
             {title}
           </strong>{' '}
-          {(kind !== 'done' || rule === null) && <span class={`kind ${tone}`}>{word}</span>}
+          {(kind !== 'done' || rule === null) && rule !== 'outage' && (
+            <span class={`kind ${tone}`}>{word}</span>
+          )}
         </span>{' '}
         <span class="facts" title={nodes.join(', ')}>
           {nodes.join(', ')}
