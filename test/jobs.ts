@@ -134,6 +134,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/names.test.ts': 160,
   'test/hosts/node-status.test.ts': 130,
   'test/hosts/ordinary-year.test.ts': 900,
+  'test/hosts/outages.test.ts': 400,
   'test/hosts/packages.test.ts': 200,
   'test/hosts/patroni-restore-failsafe.test.ts': 300,
   'test/hosts/patroni-restore.test.ts': 320,

@@ -12,6 +12,7 @@ import { sleep } from '../support/wait.js';
 import { needs } from '../tools/needs.js';
 import { reboot, wipeDataDir } from '../worlds/hosts/faults.js';
 import { dataDir, HostsWorld, type RoundExpectations } from '../worlds/hosts/hosts-world.js';
+import { listedOutages, unseenOutages } from '../worlds/hosts/listed-outages.js';
 import { pollUntilMatches, waitMsMax } from './lab/commands.js';
 import { walDir } from './lab/data-dir.js';
 import { installEtcdctl } from './lab/etcd-packages.js';
@@ -213,6 +214,13 @@ function defineTests(lab: Lab): void {
     });
     expect(await invocations()).toEqual(before);
     expect(receiver.received.slice(notifications).filter(({ status }) => status === 'firing')).toEqual([]);
+  });
+
+  test('the application saw every outage that status lists, and none continues', async () => {
+    const outages = await listedOutages(lab, 0);
+    expect(outages.map(({ cause }) => cause)).toEqual(expect.arrayContaining(['reboot', 'exit']));
+    expect(outages.filter(({ endedAt }) => endedAt === null)).toEqual([]);
+    expect(unseenOutages(lab, world.application, outages)).toEqual([]);
   });
 }
 

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { readOptions } from '../../bench/support/options.js';
 import { median } from '../../bench/support/statistics.js';
 import { HostsWorld } from '../../worlds/hosts/hosts-world.js';
+import { findGaps, type Gap } from '../lab/application.js';
 import { installEtcdctl } from '../lab/etcd-packages.js';
 import { agentFromPackage, type LabHost } from '../lab/host.js';
 import type { Lab } from '../lab/lab.js';
@@ -15,8 +16,6 @@ import { withLab } from './with-lab.js';
 
 const extraMsMax = 3_000;
 const writePauseMs = 100;
-/** A shorter pause between two writes is not an outage. */
-const gapMsMin = 1_000;
 /** A member has recovered once it has served for this long. */
 const steadyMs = 4_000;
 /** A cluster that has not recovered this long after the event needs an operator. */
@@ -189,18 +188,6 @@ async function waitForRecovery({ lab, application }: HostsWorld, startedMs: numb
         : null,
     };
   }
-}
-
-interface Gap {
-  readonly fromMs: number;
-  readonly untilMs: number;
-}
-
-function findGaps(writeTimes: readonly number[], startedMs: number, nowMs: number): Gap[] {
-  const times = [...writeTimes.filter((ms) => ms > startedMs).sort((a, b) => a - b), nowMs];
-  return times
-    .map((untilMs, at) => ({ fromMs: times[at - 1] ?? startedMs, untilMs }))
-    .filter(({ fromMs, untilMs }) => untilMs - fromMs >= gapMsMin);
 }
 
 function report(rows: readonly Row[]): void {

@@ -12,6 +12,8 @@ import { checkoutDir, labNamespace, subnet } from './paths.js';
 const program = join(checkoutDir, 'test/hosts/lab/etcd-client.mjs');
 /** The interval between writes through one member. A light load is enough to detect lost writes. */
 const defaultPauseMs = 500;
+/** A shorter pause between two writes is not an outage. */
+const gapMsMin = 1_000;
 export const writtenKeyPrefix = 'written/';
 
 /**
@@ -144,4 +146,16 @@ export class ClientApplication {
     if (kind === 'a') question?.resolve(JSON.parse(rest));
     else question?.reject(new Error(rest));
   }
+}
+
+export interface Gap {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+export function findGaps(writeTimes: readonly number[], startedMs: number, nowMs: number): Gap[] {
+  const times = [...writeTimes.filter((ms) => ms > startedMs).sort((a, b) => a - b), nowMs];
+  return times
+    .map((untilMs, at) => ({ fromMs: times[at - 1] ?? startedMs, untilMs }))
+    .filter(({ fromMs, untilMs }) => untilMs - fromMs >= gapMsMin);
 }

@@ -22,9 +22,12 @@ export async function partitionNetwork(
   await addRules(directions.map(([a, b]) => dropRule(a, b)));
 }
 
-/** Drops the packets to a port of every host, as a firewall does. */
-export function blockPort(port: number): Promise<void> {
-  return addRules(['forward', 'output'].map((hook) => `${hook} tcp dport ${port} drop`));
+/** Drops the packets to a port as a firewall does: all of them, or those to and from one address. */
+export function blockPort(port: number, address?: string): Promise<void> {
+  const matches = address === undefined ? [''] : [`ip saddr ${address} `, `ip daddr ${address} `];
+  return addRules(
+    ['forward', 'output'].flatMap((hook) => matches.map((match) => `${hook} ${match}tcp dport ${port} drop`)),
+  );
 }
 
 async function addRules(rules: readonly string[]): Promise<void> {
