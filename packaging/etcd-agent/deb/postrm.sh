@@ -4,7 +4,7 @@ set -e
 remove_state() (
     cd "$1"
     for name in backup-owner data-dir dependent-units disk-rollback dispute healing identity 'identity.previous-*' independence \
-        lost-writes member-spec new-coordinator package-install pending-enrolment positions process repair \
+        lost-writes member-spec new-coordinator outages package-install pending-enrolment positions process repair \
         replaced-backups retirement scrub snapshot-directories snapshot-history snapshot-mount trial \
         undecided-snapshots uploads webhook written-files zeroed-values; do
         rm -f -- $name.json $name.json.damaged*
