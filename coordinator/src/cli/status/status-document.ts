@@ -5,8 +5,8 @@ import type { CommandView } from '../../base/view.js';
 import { outageRow } from '../../cluster/outages/outage-text.js';
 import { isPartlyAdopted } from '../../cluster/status/cluster-summary.js';
 import type { Diagnosis } from '../../cluster/status/diagnose.js';
-import { rejectedClients } from '../../cluster/status/findings/clients.js';
 import { recentCrashes } from '../../cluster/status/findings/healing.js';
+import { rejectedClients } from '../../cluster/status/findings/rejected-clients.js';
 import { missedQuotaChange, nearQuota } from '../../cluster/status/findings/storage.js';
 
 export function statusDocument(diagnosis: Diagnosis): NonNullable<CommandView['document']> {
