@@ -97,8 +97,9 @@ export class OwnOutages {
     this.open = undefined;
     this.signs.clear();
     if (ended === undefined) return undefined;
-    const matters = isRestarted || ended.cause !== 'unknown' || untilMs - ended.servedMs >= outageMsMin;
-    return matters ? { ...ended, backMs: untilMs } : undefined;
+    // A single failed poll shows only that one read was slow.
+    const isLong = ended.stillDownMs > ended.downMs && untilMs - ended.servedMs >= outageMsMin;
+    return isRestarted || ended.cause !== 'unknown' || isLong ? { ...ended, backMs: untilMs } : undefined;
   }
 
   private extend(downMs: number, stillDownMs: number): void {

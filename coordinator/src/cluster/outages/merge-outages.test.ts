@@ -1,0 +1,151 @@
+import type { OutageCause, OutageReport } from '@etcd-agent/protocol';
+import { describe, expect, test } from 'vitest';
+import { problemsAffecting } from '../../cli/output/explain.js';
+import { diagnosisOf } from '../status/testing/staged.js';
+import { mergeOutages } from './merge-outages.js';
+import { outageEvent, outageRow } from './outage-text.js';
+
+/** The polls before and after are 3 s away. Without `until`, the outage continues. */
+function down(member: string, cause: OutageCause, from: number, until?: number, change = {}): OutageReport {
+  return {
+    member,
+    basis: 'own',
+    cause,
+    detail: '',
+    voters: 3,
+    servedMs: (from - 3) * 1_000,
+    downMs: from * 1_000,
+    stillDownMs: (until ?? 900) * 1_000,
+    ...(until !== undefined && { backMs: (until + 3) * 1_000 }),
+    ...change,
+  };
+}
+
+const missed = (member: string, from: number, until?: number, basis = 'witness') =>
+  down(member, 'unreachable', from, until, { basis });
+const elected = (previous: string, leader: string, at: number, cause: OutageCause = 'unknown') =>
+  down(previous, cause, at, at, { basis: 'election', leader, term: 5 });
+
+function rowsOf(reports: Record<string, OutageReport[]>) {
+  return mergeOutages(Object.entries(reports).map(([node, outages]) => ({ node, outages }))).map(outageRow);
+}
+const textsOf = (reports: Record<string, OutageReport[]>) => rowsOf(reports).map(({ text }) => text);
+
+test('the same stall on all members is one row for the cluster, within the tightest bounds', () => {
+  const rows = rowsOf({
+    n0: [down('n0', 'disk', 100, 114)],
+    n1: [down('n1', 'disk', 101, 115)],
+    n2: [down('n2', 'unknown', 102, 116)],
+  });
+  expect(rows).toEqual([
+    {
+      startedAt: '1970-01-01T00:01:41.000Z',
+      endedAt: '1970-01-01T00:01:57.000Z',
+      minMs: 14_000,
+      maxMs: 18_000,
+      scope: 'cluster',
+      members: ['n0', 'n1', 'n2'],
+      cause: 'disk',
+      causeNodes: ['n0', 'n1'],
+      leader: null,
+      text: 'the cluster did not serve for 14 to 18 s. The disk stalled on n0, n1',
+    },
+  ]);
+});
+
+test("a member's own report replaces its peers' reports, and includes the election", () => {
+  const seen = [missed('n0', 100, 130), elected('n0', 'n1', 104)];
+  expect(textsOf({ n0: [down('n0', 'reboot', 100, 130)], n1: seen, n2: seen })).toEqual([
+    'n0 did not serve for 30 to 36 s. n0 rebooted or lost power; n1 was elected leader',
+  ]);
+});
+
+test('only its peers report a dead host, and a later outage of the cluster is not blamed on it', () => {
+  const rows = rowsOf({
+    n1: [missed('n0', 100), down('n1', 'exit', 500, 512)],
+    n2: [missed('n0', 100), down('n2', 'unknown', 501, 512)],
+  });
+  expect(rows).toMatchObject([
+    { scope: 'member', members: ['n0'], cause: 'unreachable', endedAt: null, maxMs: null },
+    { scope: 'cluster', cause: 'exit', causeNodes: ['n1'] },
+  ]);
+});
+
+test('a host that is cut off does not report the majority as down', () => {
+  const n0 = [
+    down('n0', 'cutOff', 100, 130),
+    missed('n1', 100, 130, 'minority'),
+    missed('n2', 100, 130, 'minority'),
+  ];
+  const others = [missed('n0', 100, 130)];
+  expect(rowsOf({ n0, n1: others, n2: others })).toMatchObject([{ members: ['n0'], cause: 'cutOff' }]);
+});
+
+test('a failed link between two serving members is no outage', () => {
+  expect(rowsOf({ n0: [missed('n1', 100, 130)], n1: [missed('n0', 100, 130)], n2: [] })).toEqual([]);
+});
+
+test('a late timer is an outage only if a peer noticed it, or if a majority was late', () => {
+  const late = (member: string, basis = 'timer') => [down(member, 'paused', 100, 116, { basis })];
+  expect(rowsOf({ n0: late('n0'), n1: [], n2: [] })).toEqual([]);
+  expect(rowsOf({ n0: late('n0', 'agentTimer'), n1: late('n1', 'agentTimer'), n2: [] })).toEqual([]);
+  expect(rowsOf({ n0: late('n0'), n1: [missed('n0', 103, 115)], n2: [] })).toMatchObject([
+    { scope: 'member', cause: 'paused' },
+  ]);
+  expect(rowsOf({ n0: late('n0'), n1: late('n1'), n2: late('n2') })).toMatchObject([
+    { scope: 'cluster', cause: 'paused' },
+  ]);
+});
+
+test('an unplanned election or exit is one row however brief, and a planned one is none', () => {
+  const all = (report: OutageReport) => ({ n0: [report], n1: [report], n2: [report] });
+  expect(textsOf(all(elected('n0', 'n1', 100)))).toEqual([
+    'n1 replaced n0 as the leader. The cause is unknown',
+  ]);
+  expect(rowsOf(all(elected('n0', 'n1', 100, 'planned')))).toEqual([]);
+  expect(textsOf({ n0: [down('n0', 'exit', 100, 100, { detail: 'SIGKILL' })] })).toEqual([
+    'n0 did not serve for up to 6 s. etcd exited on n0 (SIGKILL)',
+  ]);
+  expect(rowsOf({ n0: [down('n0', 'planned', 100, 101)] })).toEqual([]);
+});
+
+test("a row in events has flat evidence, as an agent's event does", () => {
+  const [outage] = mergeOutages([{ node: 'n0', outages: [down('n0', 'disk', 100, 120)] }]);
+  expect(outageEvent(outage!)).toMatchObject({
+    node: 'n0',
+    kind: 'failed',
+    rule: 'outage',
+    evidence: { members: 'n0', cause: 'disk', minMs: 20_000 },
+  });
+});
+
+describe('the note in status', () => {
+  const withOutages = (reports: Record<string, OutageReport[]>) =>
+    diagnosisOf(
+      Object.fromEntries(Object.entries(reports).map(([node, outages]) => [node, { report: { outages } }])),
+    );
+
+  test("names the cluster's outage before a member's longer one, and changes no verdict", () => {
+    const diagnosis = withOutages({
+      n0: [down('n0', 'disk', 100, 114), down('n0', 'reboot', 500, 800)],
+      n1: [down('n1', 'disk', 100, 114)],
+    });
+    expect(diagnosis.problems).toMatchObject([
+      {
+        id: 'recentOutage',
+        severity: 'note',
+        cause: expect.stringContaining('the cluster did not serve for 14 to 20 s at 1970-01-01 00:01:40 UTC'),
+        consequence: 'The disk stalled on n0, n1',
+        detail: expect.stringContaining('2 unplanned outages'),
+      },
+    ]);
+    expect(diagnosis.headline).toEqual(diagnosisOf().headline);
+  });
+
+  test("omits planned outages, and appears only in an affected node's explanation", () => {
+    expect(withOutages({ n0: [down('n0', 'planned', 100, 160)] }).problems).toEqual([]);
+    const diagnosis = withOutages({ n0: [down('n0', 'exit', 100, 160)] });
+    expect(problemsAffecting('n0', diagnosis)).toMatchObject([{ id: 'recentOutage' }]);
+    expect(problemsAffecting('n1', diagnosis)).toEqual([]);
+  });
+});
