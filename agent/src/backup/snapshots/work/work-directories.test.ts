@@ -84,6 +84,15 @@ test('a disk that rejects writes is passed over', async () => {
   expect(await receive()).toBe('data');
 });
 
+test('a large share that rejects writes does not count as space for working files', async () => {
+  const { node, dirs, free, snapshots } = setUp();
+  Object.assign(free, { share: 9_000, state: 300, data: 0 });
+  expect(await snapshots.work.capacity()).toMatchObject({ directory: dirs.share });
+  node.files.writeAtomic = (path) =>
+    Promise.reject(new platform.FileError('write', path, 'EROFS', 'read-only'));
+  expect(await snapshots.work.capacity()).toEqual({ directory: dirs.state, freeBytes: 44 * 1024 ** 2 });
+});
+
 test('work that is stuck on a hung share blocks that directory, but no other', async () => {
   const { dirs, free, snapshots } = setUp();
   Object.assign(free, { state: 0, data: 0 });
