@@ -1,3 +1,4 @@
+import { salvage } from '@etcd-agent/etcd';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type FakeCluster, interruption } from '../testing/fake-cluster.js';
 import { gradeRecovery } from './plan/recovery-grade.js';
@@ -30,10 +31,13 @@ describe('with a log archive that has more writes than the survivor', () => {
     expect(source.warnings).toContain(
       'the backups on etcd2 could not be read, and may have newer data: /mnt is not mounted',
     );
-    const exact = { ...source.plan, grade: { grade: 'exact', caveats: [], lost: [] } } as never;
-    expect(gradeRecovery(exact).grade).toBe('exact');
+    const base = { kind: 'snapshot', warnings: [] };
+    const grade = salvage.gradeSalvage({ base, lastIndex: 120, lost: [], witnesses: [] } as never);
+    const exact = { ...source.plan, grade } as never;
+    expect(gradeRecovery(exact)).toMatchObject({ grade: 'exact', summary: 'Exact up to raft entry 120.' });
     expect(gradeRecovery(exact, source)).toMatchObject({
       grade: 'noDamageFound',
+      summary: 'No damage found in the result, which ends at raft entry 120.',
       caveats: expect.arrayContaining(['Later writes may exist in the unread backups on etcd2.']),
     });
   });

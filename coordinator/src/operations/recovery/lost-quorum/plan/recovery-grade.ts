@@ -11,11 +11,14 @@ export function gradeRecovery(
 ): RecoveryGrade {
   const hasUnread = unreadBackups.length > 0;
   const { grade, summary, caveats, lost } = plan.kind === 'salvage' ? plan.grade : gradeSurvivor(plan);
+  // `exact` also promises that nothing shows later writes.
+  const isDowngraded = hasUnread && grade === 'exact';
   return {
     source: plan.kind === 'salvage' ? 'salvage' : 'survivor',
-    // `exact` also promises that nothing shows later writes.
-    grade: hasUnread && grade === 'exact' ? 'noDamageFound' : grade,
-    summary,
+    grade: isDowngraded ? 'noDamageFound' : grade,
+    summary: isDowngraded
+      ? summary.replace('Exact up to', 'No damage found in the result, which ends at')
+      : summary,
     caveats: [
       ...caveats,
       ...(hasUnread ? [`Later writes may exist in the unread backups on ${unreadBackups.join(', ')}.`] : []),
