@@ -7,6 +7,7 @@ import {
   waitRules,
 } from '@etcd-agent/protocol';
 import { expect, test } from 'vitest';
+import { exitCodes } from '../../base/failure.js';
 import { healStatusOf } from '../../testing/healing.js';
 import { statusFactsOf } from '../../testing/status-facts.js';
 import { diagnose } from './diagnose.js';
@@ -68,6 +69,24 @@ const observations: Record<
 
 test.each(Object.entries(observations))('status fails if it observes %s', (name, facts) => {
   expect(verdictOf(facts)).toBe(name === 'quorumLost' ? 'noQuorum' : 'degraded');
+});
+
+test('status fails as soon as the first snapshot has failed, and names the cause', () => {
+  const after = (kind: string) => {
+    const agents = [{ node: 'n1', events: [{ kind, message: 'no locks available', ageMs: 1_000 }] }];
+    const scheduleHistory = { unchangedMs: 60_000, isComplete: true, agents };
+    return diagnose({ ...healthy, ...withSnapshots({}), scheduleHistory } as ClusterStatusInputs);
+  };
+  expect(after('decided')).toMatchObject({ exit: 'ok', problems: [] });
+  const { exit, problems } = after('failed');
+  expect(exitCodes[exit]).toBe(3);
+  expect(problems).toMatchObject([
+    {
+      id: 'snapshotsOverdue',
+      cause: expect.stringContaining('no snapshot has succeeded yet'),
+      detail: 'n1: no locks available',
+    },
+  ]);
 });
 
 test.each(waitRules.filter((rule) => !(rule in observations)))(

@@ -179,6 +179,17 @@ test('snapshots are overdue if no agent has one from the last two intervals', ()
   );
 });
 
+test('without a verified snapshot on any agent, one failed attempt is a problem at once', () => {
+  const ages = (ageMs: number | null) =>
+    observed({ peers: [peer(1, { snapshotAgeMs: ageMs }), peer(3, { snapshotAgeMs: null })] });
+  const first = { ageMs: null, unchangedMs: 60_000 };
+  const failed = backups({ ...first, failure: 'no locks available' });
+  expect(present(ages(null), failed)).toEqual(['snapshotsOverdue']);
+  expect(present(ages(null), backups(first))).toEqual([]);
+  expect(present(ages(hourMs), failed)).toEqual([]);
+  expect(present(hostDown, failed)).not.toContain('snapshotsOverdue');
+});
+
 test('uploads are a problem after failing for two intervals', () => {
   const failing = (ms: number) =>
     backups({ uploads: { isConfigured: true, failure: { forMs: ms, message: 'no route' } } });
