@@ -22,3 +22,14 @@ test.each([
     expect(existsSync(paths.checkedSnapshot)).toBe(false);
   },
 );
+
+test("a bad block in the temporary snapshot says nothing about the member's database", async () => {
+  const { host, paths } = new FakeNode();
+  const stream = vi.spyOn(streaming, 'streamSnapshot').mockResolvedValue(undefined as never);
+  onTestFinished(() => stream.mockRestore());
+  host.database.check = async () => ({ kind: 'damaged', reason: 'EIO', hasBadBlock: true });
+  expect(await checkRunningDatabase(host, {} as never, 1)).toEqual({
+    kind: 'unknown',
+    reason: `cannot read ${paths.checkedSnapshot}: EIO`,
+  });
+});

@@ -16,7 +16,11 @@ export const checkRunningDatabase: DatabaseFileOperations['checkRunning'] = asyn
     if ((await files.freeBytes(paths.stateDir)) < 2 * fileBytes + spareBytes)
       return { kind: 'unknown', reason: `${paths.stateDir} has no space for a temporary snapshot` };
     await streamSnapshot(connection, paths.checkedSnapshot);
-    return await database.check(paths.checkedSnapshot);
+    const verdict = await database.check(paths.checkedSnapshot);
+    // etcd could read its own file, so the bad block is on the disk that holds the copy.
+    if (verdict.kind === 'damaged' && verdict.hasBadBlock)
+      return { kind: 'unknown', reason: `cannot read ${paths.checkedSnapshot}: ${verdict.reason}` };
+    return verdict;
   } catch (error) {
     return { kind: 'unknown', reason: (error as Error).message };
   } finally {

@@ -41,3 +41,10 @@ test('a database that keeps changing or is damaged leaves no snapshot', async ()
   await expect(copy()).rejects.toThrow('is damaged');
   expect(node.listFiles()).toEqual(['data/member/snap/db']);
 });
+
+test('a bad block in the copy is not blamed on the database, and leaves no snapshot', async () => {
+  const { node, copy } = setUp(0);
+  node.verdict = { kind: 'damaged', reason: 'EIO', hasBadBlock: true };
+  await expect(copy()).rejects.toThrow(/^cannot read .*database\.part.*: EIO/);
+  expect(node.listFiles()).toEqual(['data/member/snap/db']);
+});

@@ -42,6 +42,12 @@ export async function copyDatabase(
       await growing.sync();
       // Validate every page before relying on the copy.
       const verdict = await host.database.check(growing.part);
+      if (verdict.kind === 'damaged' && verdict.hasBadBlock)
+        throw new Fault(
+          'failed',
+          `cannot read ${growing.part}, the copy of the database: ${verdict.reason}`,
+          'Repair the disk that holds the copy, then run the same command again.',
+        );
       if (verdict.kind === 'damaged') throw new BoltError(verdict.reason);
       const { sha256 } = digest;
       const known = await store.find(sha256);
