@@ -19,16 +19,17 @@ function setUp(check: (path: string) => Promise<DatabaseVerdict>) {
   onTestFinished(() => rmSync(dir, { recursive: true }));
   mkdirSync(join(dir, 'member', 'snap'), { recursive: true });
   writeFileSync(databasePath(dir), 'first');
+  const clock = { ...systemClock };
   const host = {
     files: linuxFiles,
-    clock: systemClock,
+    clock,
     log: silentLogger,
     paths: { diskVerified: join(dir, 'cleared') },
     services: { kind: 'process' },
     database: { check },
   };
   const onDoubt = vi.fn();
-  return { dir, onDoubt, database: new DatabaseCheck(host as never, { onVerdict() {}, onDoubt }) };
+  return { dir, clock, onDoubt, database: new DatabaseCheck(host as never, { onVerdict() {}, onDoubt }) };
 }
 
 test('a verdict lasts until the file changes, and an override until the file is sound', async () => {
@@ -120,4 +121,32 @@ test('the damage of a database that a recovery has replaced is not reported when
   await database.forgetReplacedData();
   await database.observe(dir, observed().service, 7);
   expect(onDoubt).not.toHaveBeenCalled();
+});
+
+test('a bad block is read again every 30 s, and its verdict lasts until a check is conclusive', async () => {
+  const badBlock = { kind: 'damaged', reason: 'EIO', hasBadBlock: true } as const;
+  const pending: ((verdict: DatabaseVerdict) => void)[] = [];
+  const check = vi.fn(() => new Promise<DatabaseVerdict>((resolve) => pending.push(resolve)));
+  const { dir, clock, database } = setUp(check.mockResolvedValueOnce(badBlock));
+  let nowMs = 0;
+  clock.monotonicMs = () => nowMs;
+  const state = async () => (await database.observe(dir, stopped, undefined))?.kind;
+  await database.run(dir, 60_000);
+  const verdicts: DatabaseVerdict[] = [
+    badBlock,
+    { kind: 'unknown', reason: 'timeout' },
+    { kind: 'sound', warnings: [] },
+  ];
+  for (const verdict of verdicts) {
+    nowMs += 29_000;
+    expect([await state(), pending.length]).toEqual(['damaged', 0]);
+    nowMs += 1_000;
+    expect([await state(), await state(), pending.length]).toEqual(['damaged', 'damaged', 1]);
+    expect(await database.run(dir, 0)).toMatchObject({ kind: 'damaged' });
+    pending.pop()!(verdict);
+    await new Promise(setImmediate);
+  }
+  await expect.poll(state).toBe('accepted');
+  nowMs += 60_000;
+  expect([await state(), pending.length]).toEqual(['accepted', 0]);
 });

@@ -1,4 +1,4 @@
-/** Checks the database, and keeps the verdict for as long as the file is unchanged. */
+/** Checks the database, and keeps the verdict for as long as the file is unchanged, unless it is a bad block. */
 
 import type { DatabaseVerdict, EtcdConnection } from '@etcd-agent/etcd';
 import {
@@ -19,6 +19,8 @@ import { isStopped } from '../../plan/conditions.js';
 import type { DatabaseFacts, ServiceFacts } from '../../plan/observed-state.js';
 
 const runningCheckMsMax = 60_000;
+/** A disk can recover without a change to the file. */
+const badBlockRescanMs = 30_000;
 const unfinished: DatabaseVerdict = { kind: 'unknown', reason: 'the check did not finish' };
 
 interface Scan {
@@ -26,6 +28,8 @@ interface Scan {
   readonly fileTag: string;
   readonly done: Promise<void>;
   verdict?: DatabaseVerdict;
+  /** When to read the file again. Set only for a bad block, and not during a read. */
+  rescanAtMs?: number | undefined;
 }
 
 interface RunningMember {
@@ -111,26 +115,46 @@ export class DatabaseCheck {
       scan.verdict === undefined ||
       scan.verdict.kind === 'unknown' ||
       scan.fileTag === (await this.fileTag(dataDir));
-    return isCurrent ? this.describe(scan.verdict, dataDir) : { kind: 'notChecked' };
+    if (!isCurrent) return { kind: 'notChecked' };
+    if (scan.rescanAtMs !== undefined && this.host.clock.monotonicMs() >= scan.rescanAtMs)
+      this.rescan(scan, dataDir).catch((error) =>
+        this.host.log.warn({ err: error }, 'the database check failed'),
+      );
+    return this.describe(scan.verdict, dataDir);
   }
 
   private async begin(dataDir: string): Promise<Scan> {
-    const { database, files } = this.host;
     const fileTag = await this.fileTag(dataDir);
     if (this.scan?.fileTag === fileTag) return this.scan;
     const scan: Scan = {
       fileTag,
-      done: database.check(databasePath(dataDir)).then(async (verdict) => {
-        // An override must not cover later damage.
-        if (verdict.kind === 'sound' && (await this.isOverridden(dataDir)))
-          await files.remove(damageOverrideFile(dataDir)).catch(() => {});
-        await this.recordZeroed(verdict);
-        scan.verdict = verdict;
-        this.listener.onVerdict();
-      }),
+      done: this.host.database
+        .check(databasePath(dataDir))
+        .then((verdict) => this.record(scan, verdict, dataDir)),
     };
     this.scan = scan;
     return scan;
+  }
+
+  /** The previous verdict lasts until a conclusive one, because a gap would reset a repair's timers or start etcd. */
+  private async rescan(scan: Scan, dataDir: string): Promise<void> {
+    const { database, clock } = this.host;
+    scan.rescanAtMs = undefined;
+    const verdict = await database.check(databasePath(dataDir));
+    if (verdict.kind === 'unknown') scan.rescanAtMs = clock.monotonicMs() + badBlockRescanMs;
+    else if (scan === this.scan) await this.record(scan, verdict, dataDir);
+  }
+
+  private async record(scan: Scan, verdict: DatabaseVerdict, dataDir: string): Promise<void> {
+    const { files, clock } = this.host;
+    // An override must not cover later damage.
+    if (verdict.kind === 'sound' && (await this.isOverridden(dataDir)))
+      await files.remove(damageOverrideFile(dataDir)).catch(() => {});
+    await this.recordZeroed(verdict);
+    scan.verdict = verdict;
+    if (verdict.kind === 'damaged' && verdict.hasBadBlock)
+      scan.rescanAtMs = clock.monotonicMs() + badBlockRescanMs;
+    this.listener.onVerdict();
   }
 
   private async waitUpTo<T>(ms: number, work: Promise<T>, signal?: AbortSignal): Promise<T | undefined> {
