@@ -21,6 +21,14 @@ export function suggestedApplyCommand(placeholder = 'FILE'): string {
   return `${coordinator()} apply -f ${[file, '--converge', ...options].map(shellQuote).join(' ')}`;
 }
 
+/**
+ * Returns the command that sends the stored topology again, on either route. The operator's last file may be older, and
+ * would revert another administrator's change.
+ */
+export function resendTopologyCommand(storedFile = 'CURRENT_FILE'): string {
+  return `${coordinator()} apply -f ${shellQuote(storedFile)}`;
+}
+
 /** Returns the command that runs a stage. Use it only if `apply --converge` would select that stage too. */
 export function suggestedStageCommand(stage: string): string {
   return manualOrConvergeAdvice(`${coordinator()} ${stage}`);

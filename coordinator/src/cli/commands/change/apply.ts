@@ -58,7 +58,9 @@ export async function applyHandler(
   if (plan.kind === 'readdress') return readdress(context, reading, flags);
   if (outcome.kind !== 'done')
     return applyPlanView(plan, observed, request, { notes: outcome.notes, exitCode: flags.exitCode });
-  await forgetConvergeFile(context.stateDir);
+  // `status` prints the stored topology on both routes, so applying it selects neither.
+  if (resolve(file) !== observed.cluster.state.file('cluster.yaml'))
+    await forgetConvergeFile(context.stateDir);
   if (plan.kind !== 'store')
     return withRenewalTimerNote(context, applyResultView(plan, observed, outcome.result!, file));
   const needsHosts =

@@ -1,7 +1,6 @@
 /** Finds the nodes that were down during a change, or that were reverted to before it. */
 import { commandAction, problemOf } from '@etcd-agent/protocol';
-import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
-import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { resendTopologyCommand } from '../../../base/advice/apply-commands.js';
 import { type ClusterSummary, namesOf } from '../cluster-summary.js';
 import { hasHostFault, type NodeState } from '../node-states.js';
 import type { ClusterProblem } from './problem-ids.js';
@@ -30,10 +29,7 @@ export function findOutdatedNodes({ facts, nodes, record }: ClusterSummary): Clu
       detail: `outdated: ${[...new Set(outdated.flatMap(({ subjects }) => subjects))].join(', ')}`,
       consequence: 'It uses the previous configuration, and may not recognize the other nodes',
       actions: [
-        commandAction(
-          suggestedApplyCommand(shellQuote(stateDir?.topologyFile ?? 'FILE')),
-          'sends the current configuration',
-        ),
+        commandAction(resendTopologyCommand(stateDir?.topologyFile), 'sends the current configuration'),
       ],
     }),
   ];

@@ -11,7 +11,7 @@ import {
   waitAction,
 } from '@etcd-agent/protocol';
 import { problemOfWait } from '../../../base/advice/advice.js';
-import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
+import { resendTopologyCommand, suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { type ClusterSummary, namesOf } from '../cluster-summary.js';
@@ -124,6 +124,9 @@ function findUnconfiguredNodes({ nodes, facts }: ClusterSummary, { severity }: O
   const affected = nodes.filter(isUnconfigured);
   // Resuming the change configures its nodes.
   if (affected.length === 0 || facts.unfinished !== undefined) return [];
+  const storedFile = facts.stateDir?.topologyFile;
+  // `apply --converge` also bootstraps a node that has yet to join.
+  const isJoining = facts.record?.replaces.some(({ node }) => namesOf(affected).includes(node));
   return [
     problemOf('nodeUnconfigured', {
       nodes: namesOf(affected),
@@ -132,7 +135,9 @@ function findUnconfiguredNodes({ nodes, facts }: ClusterSummary, { severity }: O
       consequence: 'It neither starts nor repairs the member',
       actions: [
         commandAction(
-          suggestedApplyCommand(shellQuote(facts.stateDir?.topologyFile ?? 'FILE')),
+          isJoining
+            ? suggestedApplyCommand(shellQuote(storedFile ?? 'FILE'))
+            : resendTopologyCommand(storedFile),
           'sends the configuration',
         ),
       ],

@@ -12,9 +12,8 @@ import type {
   RpcResult,
   SlownessDiagnosis,
 } from '@etcd-agent/protocol';
-import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
+import { resendTopologyCommand } from '../../../base/advice/apply-commands.js';
 import { rerunToResumeAdvice } from '../../../base/advice/retry.js';
-import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { rerunCommand } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
@@ -142,7 +141,7 @@ async function refuseOutdatedNode(cluster: Cluster, record: ClusterRecord, link:
   throw new Failure({
     exit: 'refused',
     what: `${missed.node} has missed a change to ${missed.subjects.join(', ')}, so its safety checks are unreliable`,
-    next: `${suggestedApplyCommand(shellQuote((await storedTopologyFile(cluster.state)) ?? 'FILE'))}   # its agent may then repair the member by itself`,
+    next: `${resendTopologyCommand(await storedTopologyFile(cluster.state))}   # its agent may then repair the member by itself`,
   });
 }
 
