@@ -116,6 +116,14 @@ test.each([
   expect(listOf({ n2 })[0]).toBe(`${id} n2`);
 });
 
+test('a crash keeps its log line if a full disk is only suspected', () => {
+  expect(diagnosisOf({ n2: failed('lowDiskSpace', 'etcdCrashes/startsFail') }).problems).toMatchObject([
+    { id: 'diskFull' },
+    { id: 'etcdCrashing', detail: 'reason for etcdCrashes' },
+  ]);
+  expect(listOf({ n2: failed('lowDiskSpace', 'etcdCrashes/diskFull') })).toEqual(['diskFull n2']);
+});
+
 test('an agent that cannot observe its failed disk is not called unusable', () => {
   const facts = statusFactsOf({ n2: { etcd: 'silent', failure: 'other' } });
   Object.assign(facts.agents.failures[0]!, { healing: { waiting: [waitOf('startEtcd/dataDirUnseen')] } });

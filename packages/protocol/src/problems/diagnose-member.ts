@@ -46,7 +46,11 @@ export function classifyWaits(member: MemberReport, hasQuorum: boolean): MemberF
     const evidence = Object.assign({}, ...waits.map((each) => each.evidence));
     return [{ id, group, severity, member, wait: { ...wait, evidence } }];
   });
-  return findings.filter((finding, at) => !findings.slice(0, at).some((cause) => explains(cause, finding)));
+  const reported = member.waits.map((wait) => problemIdOf(wait, hasQuorum));
+  // An implied fault may be unrelated to a crash, so it must not hide etcd's log line.
+  const hides = (cause: MemberFinding, finding: MemberFinding) =>
+    explains(cause, finding) && (finding.id !== 'etcdCrashing' || reported.includes(cause.id));
+  return findings.filter((finding, at) => !findings.slice(0, at).some((cause) => hides(cause, finding)));
 }
 
 /** A full or failing disk can make sound data look damaged, so it is listed before that symptom. */
