@@ -1,5 +1,4 @@
 /** Implements `coordinator adopt take`, `adopt undo` and `adopt finish`. */
-import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { readLenientYaml } from '@etcd-agent/strict-yaml';
 import { nextStep } from '../../../base/advice/next-step.js';
@@ -7,6 +6,7 @@ import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
+import { readInputFile } from '../../../base/input-file.js';
 import type { CommandView } from '../../../base/view.js';
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';
 import type {
@@ -155,8 +155,8 @@ function connectionTo(
 /** An existing file may be replaced only if it is a topology of this cluster. */
 async function checkTopologyFile(file: string, { topology, state }: Cluster): Promise<void> {
   await checkTopologyWritable(file, true);
-  const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) =>
-    error.code === 'ENOENT' ? undefined : '',
+  const text = await readInputFile(file, (why) => new Error(why)).then(String, ({ message }: Error) =>
+    message === 'ENOENT' ? undefined : '',
   );
   const isStored = resolve(file) === state.file('cluster.yaml');
   if (
