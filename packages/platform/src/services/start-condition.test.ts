@@ -23,6 +23,7 @@ import { renderDropIn, renderUnitScript } from '../systemd/unit-file.js';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { bootFilePaths, bootPermitText, startVerdictText } from './boot-files.js';
 import { damageOverrideFile } from './database-check.js';
+import { exitLogFile, parseExitLog, serviceExitsMax } from './exit-log.js';
 import type { EtcdUnit } from './service-manager.js';
 import { diskVerifiedText, startCondition } from './start-condition.js';
 import { contradictsStopMark, stopMarkPaths } from './stop-mark.js';
@@ -108,6 +109,43 @@ test.each([
   etcd.kill('SIGTERM');
   expect(await once(etcd, 'exit')).toEqual([null, signal]);
   expect(existsSync(at('kill-request'))).toBe(false);
+});
+
+describe('the exit log', () => {
+  const exitsOf = ({ diskVerifiedFile }: World['unit']) =>
+    parseExitLog(readFileSync(exitLogFile(diskVerifiedFile), 'utf8'));
+
+  test('records stop requests and how each run ended, but not a refused start', () => {
+    const { unit } = world();
+    const beforeMs = Date.now();
+    runHooks(unit, 'ExecStop', { MAINPID: String(process.pid) });
+    for (const variables of [
+      { SERVICE_RESULT: 'exit-code', EXIT_CODE: 'exited', EXIT_STATUS: '2' },
+      { SERVICE_RESULT: 'signal', EXIT_CODE: 'killed', EXIT_STATUS: 'KILL' },
+      { SERVICE_RESULT: 'exit-code' },
+      { SERVICE_RESULT: 'oom-kill', EXIT_CODE: 'killed', EXIT_STATUS: 'KILL' },
+      { SERVICE_RESULT: 'oom-kill' },
+    ])
+      runHooks(unit, 'ExecStopPost', variables);
+    const exits = exitsOf(unit);
+    expect(exits.map(({ kind, status }) => `${kind} ${status}`.trim())).toEqual([
+      'stop',
+      'exited 2',
+      'signalled SIGKILL',
+      'outOfMemory',
+      'outOfMemory',
+    ]);
+    expect(exits.filter(({ atMs }) => atMs < beforeMs || atMs > Date.now() + 1)).toEqual([]);
+  });
+
+  test('drops its oldest lines, and damaged lines are ignored', () => {
+    const { unit } = world();
+    writeFileSync(exitLogFile(unit.diskVerifiedFile), `${'1.5 stop\n'.repeat(100)}garbled line\n7\n`);
+    runHooks(unit, 'ExecStopPost', { SERVICE_RESULT: 'oom-kill' });
+    const exits = exitsOf(unit);
+    expect(exits).toHaveLength(serviceExitsMax - 1);
+    expect(exits.slice(-2)).toMatchObject([{ atMs: 1_500, kind: 'stop' }, { kind: 'outOfMemory' }]);
+  });
 });
 
 test('etcd does not start if a read error prevents comparing its WAL with the verified one', async () => {

@@ -1,7 +1,9 @@
+import type { ServiceExit } from '@etcd-agent/platform';
 import { expect, it } from 'vitest';
 import { FakeNode } from '../../../member/testing/fake-node.js';
+import { etcdCrashesRule } from '../../plan/repair/local-member-rules.js';
 import { observed, testMemberId } from '../../plan/testdata/observed-states.js';
-import { ServiceHistory } from './service-history.js';
+import { recentCrashMs, ServiceHistory } from './service-history.js';
 
 it("a new process or member inherits neither its predecessor's uptime nor its responses", async () => {
   const { host, spec } = new FakeNode();
@@ -49,4 +51,61 @@ it('a stop that has to kill etcd does not count as a second crash', async () => 
   await history.observe({ kind: 'deactivating', pid: 2 }, spec, 2);
   await history.observe({ kind: 'activating', exitsInARow: 1 }, spec, 3);
   expect(history.exitsAndCrashes().crashes.recent).toBe(1);
+});
+
+it('a start is shared only from the request until that process is active', async () => {
+  const { host, spec } = new FakeNode('systemd');
+  const history = new ServiceHistory(host);
+  const shared: unknown[] = [];
+  for (const state of [
+    { kind: 'conditionFailed', why: '', isRequested: true },
+    { kind: 'activating', pid: 1 },
+    { kind: 'active', pid: 1 },
+    { kind: 'conditionFailed', why: '' },
+    { kind: 'activating', pid: 2 },
+  ] as const)
+    shared.push((await history.observe(state, spec, 0)).isStartShared);
+  expect(shared).toEqual([undefined, true, undefined, undefined, undefined]);
+});
+
+it.each([
+  ['kube', true],
+  ['etcd', false],
+  ['', false],
+])("the evidence of a crash names etcd's user %j: %s", async (etcdUser, isNamed) => {
+  const { host, spec } = new FakeNode();
+  const history = new ServiceHistory({ ...host, config: { ...host.config, etcdUser } });
+  const service = await history.observe({ kind: 'activating' }, spec, 0);
+  const crashes = { ...observed().crashes, inARow: 9 };
+  const outcome = etcdCrashesRule(observed({ service, crashes, own: { kind: 'silent', why: '' } }));
+  expect(JSON.stringify(outcome)).toContain('etcd exited 9 times');
+  expect(JSON.stringify(outcome).includes(`"etcdUser":"${etcdUser}"`)).toBe(isNamed);
+});
+
+it('an OOM kill is current until etcd serves or exits otherwise, and is reported for ten minutes', async () => {
+  const node = new FakeNode();
+  const { host, spec } = node;
+  const exits: ServiceExit[] = [];
+  const history = new ServiceHistory({ ...host, services: { ...host.services, exits: async () => exits } });
+  const exit = (kind: ServiceExit['kind']) => {
+    node.nowMs += 1_000;
+    exits.push({ atMs: host.clock.now().getTime(), kind, status: '' });
+    return history.observe({ kind: 'activating' }, spec, node.nowMs);
+  };
+  const expectFlags = (was: true | undefined, is: true | undefined) => {
+    const { wasOutOfMemory, isOutOfMemory } = history.exitsAndCrashes().crashes;
+    expect([wasOutOfMemory, isOutOfMemory]).toEqual([was, is]);
+  };
+  await exit('signalled');
+  expectFlags(undefined, undefined);
+  await exit('outOfMemory');
+  expectFlags(true, true);
+  await exit('exited');
+  expectFlags(true, undefined);
+  history.noteResponse(observed().own, await exit('outOfMemory'));
+  expectFlags(true, undefined);
+  await exit('outOfMemory');
+  expectFlags(true, true);
+  node.nowMs += recentCrashMs;
+  expectFlags(undefined, undefined);
 });

@@ -145,6 +145,17 @@ it.each<[string, string, Situation]>([
   expect(waiting.find(({ rule }) => rule === 'moveSlowLeader')?.reason).toContain(text);
 });
 
+it.each<[string, true | undefined, Situation]>([
+  ['all members are slow', true, { others: [slow(150), slow(150)] }],
+  ['no follower is clearly faster', true, { others: [latency({ delayMs: 700 }), undefined] }],
+  ['the load is the cause', true, { own: slow(2_000, 'load') }],
+  ['one follower is fast', undefined, { others: [slow(2_000), latency()] }],
+  ['no follower reports its latency', undefined, { others: [] }],
+])('if %s, isFutile is %s', (_, isFutile, situation) => {
+  const { evidence } = plan(situation).waiting.find(({ rule }) => rule === 'moveSlowLeader')!;
+  expect(evidence?.isFutile).toBe(isFutile);
+});
+
 it('retries a failed transfer after the backoff, and does not wait indefinitely for a repair', () => {
   const transfer = {
     lastClaim: { term: '7', agoMs: 21_000 },
