@@ -150,7 +150,8 @@ test('a replaced healthy host is removed only after its replacement has joined',
   const next = [...nodes.slice(1, 3), joining];
   const refused = await cluster.coordinator(['apply', '-f', withNodes(next)]);
   expect(refused.code, describeOutcome(refused)).toBe(6);
-  expect(refused.stderr).toMatch(/next: .* apply -f \S+ --remove etcd0/);
+  expect(refused.stderr).toMatch(/next: .* topology +# shows the current topology/);
+  expect(refused.stderr).toMatch(/or, to remove etcd0 from the cluster: .* apply -f \S+ --remove etcd0/);
   const applied = await cluster.coordinator(['apply', '-f', withNodes(next), '--remove', previous.name]);
   expect(applied.code, describeOutcome(applied)).toBe(0);
   expect(applied.stderr).toContain('etcd0 will be removed after');
