@@ -75,7 +75,8 @@ test('status fails as soon as the first snapshot has failed, and names the cause
   const after = (kind: string) => {
     const agents = [{ node: 'n1', events: [{ kind, message: 'no locks available', ageMs: 1_000 }] }];
     const scheduleHistory = { unchangedMs: 60_000, isComplete: true, agents };
-    return diagnose({ ...healthy, ...withSnapshots({}), scheduleHistory } as ClusterStatusInputs);
+    const change: object = { ...withSnapshots({}), scheduleHistory };
+    return diagnose({ ...healthy, ...change });
   };
   expect(after('decided')).toMatchObject({ exit: 'ok', problems: [] });
   const { exit, problems } = after('failed');
