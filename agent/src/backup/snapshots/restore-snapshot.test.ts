@@ -1,9 +1,10 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEtcdVersion } from '@etcd-agent/etcd';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { BackupNode } from '../testing/backup-node.js';
 import { createFile } from '../testing/data-files.js';
+import * as input from './restore-input.js';
 import { type RestoreRequest, restoreSnapshot } from './restore-snapshot.js';
 
 /** The restore tool writes its arguments to `member/args`, and then runs `ending`. */
@@ -58,6 +59,21 @@ test('a restore needs enough space, an unused destination, and a tool that can b
   createFile(join(stagedDir(node), 'live'));
   await expect(restore()).rejects.toThrow('refusing to overwrite');
   expect(node.listFiles(/^\.restore/)).toEqual(['.restore-1/live']);
+});
+
+test("a snapshot on a share is not copied into etcd's reserve", async () => {
+  const { node, restore } = setUp();
+  vi.spyOn(input, 'prefersLocalCopy').mockResolvedValue(true);
+  const copy = vi.spyOn(input, 'copyFromShare');
+  const reserveBytes = 1024 ** 3;
+  node.freeBytes = reserveBytes;
+  await expect(restore({ reserveBytes })).rejects.toThrow('free');
+  node.freeBytes = reserveBytes + 128 * 1024 ** 2 + 5;
+  await restore({ reserveBytes });
+  expect(copy).not.toHaveBeenCalled();
+  node.freeBytes += 5;
+  await restore({ reserveBytes, dataDir: `${stagedDir(node)}-copied` });
+  expect(copy).toHaveBeenCalledOnce();
 });
 
 function stagedDir({ directory }: { directory: string }): string {

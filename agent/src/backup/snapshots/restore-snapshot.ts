@@ -52,6 +52,8 @@ export interface RestoreRequest {
    * to leave the revision unchanged.
    */
   readonly bumpRevision: number;
+  /** Disk space that must stay free for etcd, even if the snapshot must then be read without a copy. */
+  readonly reserveBytes?: number | undefined;
   /** Kills the restore tool. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -94,7 +96,8 @@ export async function runRestoreTool(
   const bytes = await assertFreeSpace(files, request, lender);
   const isCopied =
     (await prefersLocalCopy(launcher, request.file, part)) &&
-    (await files.freeBytes(part)) >= bytes + restoreBytes(bytes) + etcdReserveBytes(0);
+    (await files.freeBytes(part)) >=
+      bytes + restoreBytes(bytes) + (request.reserveBytes ?? etcdReserveBytes(0));
   const input = isCopied ? join(part, 'snapshot.db') : request.file;
   try {
     await files.makeDirectory(part, { mode: 0o700 });
@@ -137,13 +140,13 @@ function restoreFault({ file }: RestoreRequest, restoreTool: string, result: Pro
 
 async function assertFreeSpace(
   files: Files,
-  { file, dataDir }: RestoreRequest,
+  { file, dataDir, reserveBytes = 0 }: RestoreRequest,
   { user, lendsOnlyFrom }: LauncherConfig,
 ): Promise<number> {
   const status = await files.stat(file);
   if (status.kind !== 'file') throw new Fault('failed', `${file} is missing or is not a file`);
   const copies = (await gatedCall(file, () => isInputCopied(file, user, lendsOnlyFrom))) ? 2 : 1;
-  const requiredBytes = restoreBytes(copies * status.size);
+  const requiredBytes = restoreBytes(copies * status.size) + reserveBytes;
   const free = await files.freeBytes(dataDir);
   if (free >= requiredBytes) return status.size;
   throw new Fault(

@@ -327,8 +327,15 @@ export class Snapshots {
 
   private async testRestore({ store, snapshot }: FoundSnapshot, etcdBinary: string): Promise<StoredSnapshot> {
     const host = { ...this.host, config: { ...this.host.config, etcdBinary } };
-    const content = await this.work.use(testRestoreSpace(snapshot), ({ testRestoreDir }) =>
-      testRestore(host, { file: store.pathOf(snapshot), checksum: snapshot.seal, directory: testRestoreDir }),
+    const content = await this.work.useForTest(
+      testRestoreSpace(snapshot),
+      ({ testRestoreDir }, reserveBytes) =>
+        testRestore(host, {
+          file: store.pathOf(snapshot),
+          checksum: snapshot.seal,
+          directory: testRestoreDir,
+          reserveBytes,
+        }),
     );
     host.log.info({ snapshot: snapshot.name, content }, 'test restore succeeded');
     const at = host.clock.now().toISOString();

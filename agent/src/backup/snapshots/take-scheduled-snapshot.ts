@@ -93,11 +93,12 @@ export async function testScheduledSnapshot(
       incarnationId: spec.cluster.bootstrapId,
     };
     const space = { ...testRestoreSpace(snapshot), isRoutine: true };
-    const content = await work.use(space, ({ testRestoreDir }) =>
+    const content = await work.useForTest(space, ({ testRestoreDir }, reserveBytes) =>
       testRestore(host, {
         file: store.pathOf(snapshot),
         checksum: snapshot.seal,
         directory: testRestoreDir,
+        reserveBytes,
         priority,
         signal,
         async inspect(connection) {

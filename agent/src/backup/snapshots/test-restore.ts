@@ -46,6 +46,8 @@ export interface TestRestoreRequest {
   readonly checksum: 'right' | 'none';
   /** Scratch directory for the test restore. It must have enough free space and must not be used for anything else. */
   readonly directory: string;
+  /** See `RestoreRequest`. */
+  readonly reserveBytes?: number | undefined;
   readonly priority?: ProcessPriority;
   /** Interrupts the test, which then fails. */
   readonly signal?: AbortSignal | undefined;
@@ -81,7 +83,7 @@ export async function runTestRestore(
   host: Pick<Host, 'files' | 'clock' | 'chance'>,
   launcher: LauncherConfig,
   restoreTool: RestoreTool,
-  { file, checksum, directory, inspect, signal }: Omit<TestRestoreRequest, 'priority'>,
+  { file, checksum, directory, reserveBytes, inspect, signal }: Omit<TestRestoreRequest, 'priority'>,
 ): Promise<TestedContent> {
   const { files, clock, chance } = host;
   const startedMs = clock.monotonicMs();
@@ -99,6 +101,7 @@ export async function runTestRestore(
       owner: undefined,
       checksum,
       bumpRevision: 0,
+      reserveBytes,
       signal,
     });
     signal?.throwIfAborted();

@@ -1,7 +1,8 @@
 import { mkdirSync, readdirSync, symlinkSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import * as platform from '@etcd-agent/platform';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { Fault } from '@etcd-agent/protocol';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { DirectoryGate } from '../../directory/directory-gate.js';
 import { hungDirectory } from '../../directory/inspect-directory.js';
 import { BackupNode } from '../../testing/backup-node.js';
@@ -91,6 +92,43 @@ test('a large share that rejects writes does not count as space for working file
   node.files.writeAtomic = (path) =>
     Promise.reject(new platform.FileError('write', path, 'EROFS', 'read-only'));
   expect(await snapshots.work.capacity()).toEqual({ directory: dirs.state, freeBytes: 44 * 1024 ** 2 });
+});
+
+describe('a 2 GiB snapshot on a share, with no local space for a copy of it', () => {
+  const mib = 1024 ** 2;
+  const denied = new Fault('failed', 'permission denied');
+
+  function testWith(errors: { share?: Fault; data?: Fault }, dataMiB = 5_120) {
+    const { dirs, free, snapshots } = setUp();
+    Object.assign(free, { share: 99_000, state: 0, data: dataMiB });
+    truncateSync(createFile(join(dirs.data, 'member', 'snap', 'db')), 2_048 * mib);
+    const request = { bytes: 2_176 * mib, extraBytes: 2_048 * mib, isRoutine: true };
+    return snapshots.work.useForTest(request, async ({ directory }, reserveBytes) => {
+      const disk = directory === dirs.share ? 'share' : 'data';
+      if (errors[disk] !== undefined) throw errors[disk];
+      return { disk, reserveBytes };
+    });
+  }
+
+  test('is tested on the share if that works', async () => {
+    expect(await testWith({})).toEqual({ disk: 'share' });
+  });
+
+  test("is otherwise tested on a local disk, which keeps etcd's reserve", async () => {
+    expect(await testWith({ share: denied })).toEqual({ disk: 'data', reserveBytes: 2_304 * mib });
+  });
+
+  test.each([
+    ["would take etcd's reserve", { share: denied }, 4_400],
+    ['fails too', { share: denied, data: denied }, 5_120],
+  ])('fails with the required space if the local test %s', async (_, errors, dataMiB) => {
+    await expect(testWith(errors, dataMiB)).rejects.toThrow(/permission denied.*data has .* needs 6.38 GiB/);
+  });
+
+  test('is not tested again if etcd rejects it', async () => {
+    const rejected = new Fault('refused', 'invalid database');
+    await expect(testWith({ share: rejected })).rejects.toBe(rejected);
+  });
 });
 
 test('work that is stuck on a hung share blocks that directory, but no other', async () => {

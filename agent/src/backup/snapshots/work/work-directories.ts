@@ -4,7 +4,13 @@
  */
 
 import { join } from 'node:path';
-import { FileError, gatedWork, ignoreErrors, isOnLocalDisk } from '@etcd-agent/platform';
+import {
+  DirectoryUnavailableError,
+  FileError,
+  gatedWork,
+  ignoreErrors,
+  isOnLocalDisk,
+} from '@etcd-agent/platform';
 import { etcdReserveBytes, Fault, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { explainInaccessible } from '../../../host/inaccessible-path.js';
@@ -53,36 +59,39 @@ export class WorkDirectories {
 
   /** Returns a prepared directory, or throws a Fault that says how much space each disk needs. */
   async choose(request: WorkRequest): Promise<SnapshotStore> {
-    const candidates = await this.inspect();
-    for (;;) {
-      const disk = chooseWorkDisk(candidates.disks, request);
-      if (disk === undefined) throw noDiskFault(candidates, request);
-      try {
-        await this.preparing.run(() => this.prepare(disk));
-        this.latest = disk.store;
-        return disk.store;
-      } catch (error) {
-        if (!(error instanceof FileError) || (request.isRoutine && disk.kind === 'backupDisk')) throw error;
-        candidates.problems.push(error.message);
-        candidates.disks = candidates.disks.filter((each) => each !== disk);
-      }
-    }
+    return (await this.chooseAmong(await this.inspect(), request)).store;
   }
 
   /** Runs work in the chosen directory, then removes its scratch files and processes. Call this within `Snapshots.task`. */
   async use<T>(request: WorkRequest, act: (work: SnapshotStore) => Promise<T>): Promise<T> {
-    const work = await this.choose(request);
-    return gatedWork(work.directory, async (abandoned) => {
-      abandoned.addEventListener('abort', () => this.blocked.add(work.directory));
-      try {
-        return await act(work);
-      } finally {
-        await removeTestRestores(this.host, work.testRestoreDir).catch((error: unknown) =>
-          this.host.log.warn({ err: error }, 'cannot clean up a test restore'),
-        );
-        this.blocked.delete(work.directory);
-      }
-    });
+    return this.runIn(await this.choose(request), act);
+  }
+
+  /**
+   * Like `use`, for a test restore. Only an attempt shows whether a share has the owners and locks that etcd needs, so
+   * a test that fails there is repeated on a local disk. `act` must then leave `reserveBytes` free.
+   */
+  async useForTest<T>(
+    request: WorkRequest,
+    act: (work: SnapshotStore, reserveBytes?: number) => Promise<T>,
+  ): Promise<T> {
+    const first = await this.chooseAmong(await this.inspect(), request);
+    try {
+      return await this.runIn(first.store, act);
+    } catch (error) {
+      if (first.kind !== 'share' || !mayDependOnDisk(error)) throw error;
+      const { disks, problems } = await this.inspect();
+      const local = disks.filter(({ kind }) => kind !== 'share');
+      if (chooseWorkDisk(local, request) === undefined) throw withShortages(error, local, request);
+      const disk = await this.chooseAmong({ disks: local, problems }, request);
+      this.host.log.info(
+        { err: error, directory: disk.directory },
+        'repeating a test restore on a local disk',
+      );
+      return this.runIn(disk.store, (work) => act(work, disk.reserveBytes)).catch((again: unknown) => {
+        throw mayDependOnDisk(again) ? withShortages(again, [disk], request) : again;
+      });
+    }
   }
 
   /** Returns the directory with the most space for working files. Skips a snapshot directory that rejects writes. */
@@ -109,6 +118,36 @@ export class WorkDirectories {
   /** Like `local`, followed by the snapshot directory. */
   async all(): Promise<SnapshotStore[]> {
     return [...(await this.local()), await this.backups()];
+  }
+
+  private async chooseAmong(candidates: Candidates, request: WorkRequest): Promise<Candidate> {
+    for (;;) {
+      const disk = chooseWorkDisk(candidates.disks, request);
+      if (disk === undefined) throw noDiskFault(candidates, request);
+      try {
+        await this.preparing.run(() => this.prepare(disk));
+        this.latest = disk.store;
+        return disk;
+      } catch (error) {
+        if (!(error instanceof FileError) || (request.isRoutine && disk.kind === 'backupDisk')) throw error;
+        candidates.problems.push(error.message);
+        candidates.disks = candidates.disks.filter((each) => each !== disk);
+      }
+    }
+  }
+
+  private runIn<T>(work: SnapshotStore, act: (work: SnapshotStore) => Promise<T>): Promise<T> {
+    return gatedWork(work.directory, async (abandoned) => {
+      abandoned.addEventListener('abort', () => this.blocked.add(work.directory));
+      try {
+        return await act(work);
+      } finally {
+        await removeTestRestores(this.host, work.testRestoreDir).catch((error: unknown) =>
+          this.host.log.warn({ err: error }, 'cannot clean up a test restore'),
+        );
+        this.blocked.delete(work.directory);
+      }
+    });
   }
 
   private storeIn(parent: string): SnapshotStore {
@@ -187,6 +226,30 @@ export class WorkDirectories {
     await files.writeAtomic(probe, 'probe', { mode: 0o600, volatile: true });
     await files.remove(probe, { volatile: true });
   }
+}
+
+/** No other disk helps if the snapshot is invalid, or if its mount has failed. */
+function mayDependOnDisk(error: unknown): error is Error {
+  if (error instanceof Fault) return error.kind !== 'refused';
+  return error instanceof Error && !(error instanceof DirectoryUnavailableError);
+}
+
+/** Adds the disk space with which the test would not depend on the share's owners. */
+function withShortages(
+  error: Error,
+  disks: readonly WorkDisk[],
+  { bytes, extraBytes = 0 }: WorkRequest,
+): Error {
+  const withCopy = { bytes: bytes + extraBytes };
+  const short = disks.filter((disk) => usableBytes(disk) < withCopy.bytes);
+  if (short.length === 0) return error;
+  const shortages = short.map((disk) => describeShortage(disk, withCopy)).join('; ');
+  return new Fault(
+    'failed',
+    `${error.message}; to test a local copy instead, free up disk space: ${shortages}`,
+    undefined,
+    { cause: error },
+  );
 }
 
 function noDiskFault({ disks, problems }: Candidates, request: WorkRequest): Fault {
