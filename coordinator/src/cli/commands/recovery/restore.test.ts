@@ -1,7 +1,7 @@
 /** Checks that a dry run changes nothing and never resumes an unfinished operation. */
 
 import { randomUUID } from 'node:crypto';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { linuxFiles } from '@etcd-agent/platform';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -22,6 +22,7 @@ import {
   originalData,
 } from '../../../operations/recovery/testing/fake-cluster.js';
 import { snapshotContent } from '../../../operations/recovery/testing/fake-node.js';
+import { snapshotBytes } from '../../../operations/recovery/testing/snapshot-bytes.js';
 import { replaceDuringTest } from '../../../operations/recovery/testing/test-state.js';
 import { runChange } from '../../../operations/runner/run-change.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
@@ -154,6 +155,32 @@ describe('on a running cluster with a scheduled snapshot', () => {
     await expect(undo({ resume: true })).rejects.toThrow('no undo to resume');
     await restore();
     expect(fake.running).toEqual(onEveryNode('edited backup'));
+  });
+
+  it('a repeated restore FILE sends the file again if no node can read its copy', async () => {
+    const snapshot = resolve(fake.context.stateDir, 'saved.db');
+    writeFileSync(snapshot, snapshotBytes);
+    for (const node of fake.nodes)
+      node.handlers['snapshot.beginBinary'] = () => ({ received: node.store(snapshotBytes).bytes });
+    await interrupt(fake, 'operation.stage', () => restore({ snapshot }));
+    for (const node of fake.nodes) {
+      node.snapshots.clear();
+      node.loseBackupMount();
+    }
+    await restore({ snapshot });
+    expect(fake.running).toEqual(onEveryNode(String(snapshotBytes)));
+  });
+
+  it('advises an undo and a new restore if the snapshot cannot be sent again', async () => {
+    await interrupt(fake, 'operation.stage', () => restore());
+    for (const node of fake.nodes) node.snapshots.clear();
+    await expect(restore({ resume: true })).rejects.toMatchObject({
+      parts: { next: expect.stringMatching(/restore undo\n.*roll back, then start the restore again/) },
+    });
+    await undo();
+    fake.nodes[0].store('backup', { name, origin: 'scheduled' });
+    await restore();
+    expect(fake.running).toEqual(onEveryNode('backup'));
   });
 
   it('resumes "latest" with its original snapshot, and refuses that snapshot as "latest" afterward', async () => {

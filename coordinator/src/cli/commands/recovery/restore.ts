@@ -10,6 +10,7 @@ import {
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
+import type { SnapshotCopy } from '../../../cluster/agents/distribute.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import type { UnfinishedOperation } from '../../../cluster/record/unfinished-restore.js';
 import { describeUnfinishedOperation } from '../../../cluster/record/unfinished-restore.js';
@@ -121,7 +122,7 @@ async function restoreSnapshot(
       return resumeRerun(context, flags);
     return withOpenSnapshot(context.progress, source, async (snapshot) => {
       const { sha256 } = snapshot.copy;
-      if (isRerun(record, operation, name, sha256)) return resumeRerun(context, flags);
+      if (isRerun(record, operation, name, sha256)) return resumeRerun(context, flags, snapshot.copy);
       pinRerunArgument(argument, name);
       const revision = Number(snapshot.backend.revision);
       const after = await findWritesAfterSnapshot(cluster, { argument: name, sha256, revision, listing });
@@ -160,12 +161,13 @@ async function isInterrupted(state: StateDir, alias: string): Promise<boolean> {
 async function resumeRerun(
   context: CommandContext,
   { exact, timeoutMs }: Pick<CliOptions<'restore'>, 'exact' | 'timeoutMs'>,
+  original?: SnapshotCopy,
 ): Promise<CommandView> {
   const state = await StateDir.open(context.stateDir);
   const operation = await readUnfinishedOperation(context);
   if (operation !== undefined)
     requireSameExactFlag(await readOriginalRestoreOptions(state, operation.id), exact, operation);
-  return resumeRestore(context, timeoutMs);
+  return resumeRestore(context, timeoutMs, undefined, original);
 }
 
 async function readUnfinishedOperation({
@@ -242,6 +244,7 @@ export async function resumeRestore(
   context: CommandContext,
   timeoutMs: number,
   begin = `${coordinator()} restore FILE`,
+  original?: SnapshotCopy,
 ): Promise<CommandView> {
   const operation = await readUnfinishedOperation(context);
   const outcome = await runChange(
@@ -250,6 +253,7 @@ export async function resumeRestore(
       context,
       operation?.kind === 'undo' ? loggedActions.restoreUndo : loggedActions.restore,
       timeoutMs,
+      original,
     ),
   );
   if (outcome.kind !== 'done') throw declinedFailure();

@@ -3,6 +3,7 @@
  * agents that were unreachable at the time.
  */
 import type { CommandContext } from '../../../base/context.js';
+import type { SnapshotCopy } from '../../../cluster/agents/distribute.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -29,6 +30,7 @@ export function resumeRestoreChange(
   { stateDir, progress, cancellation }: CommandContext,
   action: string,
   timeoutMs: number,
+  original?: SnapshotCopy,
 ): Change<Observed, ClusterRecord['underWay'], Resumed> {
   return {
     action,
@@ -52,7 +54,7 @@ export function resumeRestoreChange(
     async execute(inProgress, { cluster, record, connections }, audited) {
       if (inProgress !== undefined)
         return runClusterOperation(
-          { cluster, connections, progress, cancellation, audited, timeoutMs, isResumed: true },
+          { cluster, connections, progress, cancellation, audited, timeoutMs, isResumed: true, original },
           record,
         );
       const published = await audited.step('update the agents', () =>

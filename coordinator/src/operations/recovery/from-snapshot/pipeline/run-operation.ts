@@ -9,7 +9,11 @@ import { showNotice } from '../../../../base/notices.js';
 import type { PhaseReporter, Progress } from '../../../../base/progress.js';
 import { callWithProgress } from '../../../../cluster/agents/data-call.js';
 import type { SnapshotCopy } from '../../../../cluster/agents/distribute.js';
-import { distributeSnapshot, linksWithSnapshot } from '../../../../cluster/agents/distribute.js';
+import {
+  distributeSnapshot,
+  linksWithSnapshot,
+  storeOnOneHost,
+} from '../../../../cluster/agents/distribute.js';
 import type { FailedAgent } from '../../../../cluster/agents/query-agents.js';
 import type { AuthDrift } from '../../../../cluster/auth/auth-drift.js';
 import { detectAuthDrift } from '../../../../cluster/auth/auth-drift.js';
@@ -48,6 +52,8 @@ export interface ClusterOperationContext {
   readonly timeoutMs: number;
   /** A resumed restore finishes without a minority of unhealthy members, which the agents then repair. */
   readonly isResumed?: boolean;
+  /** The snapshot that a repeated command names. It is sent again if no node can read its copy. */
+  readonly original?: SnapshotCopy | undefined;
 }
 
 export interface ClusterOperationResult {
@@ -67,6 +73,7 @@ export class OperationRun implements Outage {
   private readonly params: { readonly operation: string };
   private members: MemberProgress;
   private isDataBack = false;
+  private isSnapshotMissing = false;
 
   private constructor(
     private readonly context: ClusterOperationContext,
@@ -112,16 +119,21 @@ export class OperationRun implements Outage {
     if (this.record.readdressing !== undefined) return;
     const holders = await linksWithSnapshot(sha256, this.links);
     const [link] = holders;
-    // Without any copy, the operation can still finish if the data is already staged.
-    if (link === undefined) return;
+    const copy =
+      link === undefined ? this.context.original : ({ kind: 'host', link, sha256, bytes } as const);
+    // Without any copy, the operation can still finish if the data is already staged. An edit changes the checksum.
+    if (copy?.sha256 !== sha256) {
+      this.isSnapshotMissing = true;
+      return;
+    }
     const missing = this.links.filter((each) => !holders.includes(each));
     const views = await runOnAllAgents(missing, (each) => each.call('operation.look', this.params));
     // The operator may have deleted a copy that has served its purpose, to free up disk space.
     const targets = missing.filter((_, at) => !hasNewData(views[at]));
     if (targets.length === 0) return;
     const names = targets.map(({ nodeAddress }) => nodeAddress.name).join(', ');
-    await this.phase(`Resend the missing snapshot to ${names}`, (report) =>
-      distributeSnapshot({ kind: 'host', link, sha256, bytes }, link, targets, report),
+    await this.phase(`Resend the missing snapshot to ${names}`, async (report) =>
+      distributeSnapshot(copy, await storeOnOneHost(copy, targets, report), targets, report),
     );
   }
 
@@ -192,6 +204,7 @@ export class OperationRun implements Outage {
     await this.onEveryNode('Restore the snapshot on every node', (link, report) =>
       callWithProgress(link, report, 'operation.place', this.params),
     );
+    this.isSnapshotMissing = false;
   }
 
   /** A node that was added after the restore has no previous data, so it joins later. */
@@ -247,6 +260,7 @@ export class OperationRun implements Outage {
       members: this.members,
       undoWithout,
       isDataBack: this.isDataBack,
+      isSnapshotMissing: this.isSnapshotMissing,
     });
     this.isReported = true;
     return failure;

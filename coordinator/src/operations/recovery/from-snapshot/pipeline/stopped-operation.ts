@@ -21,6 +21,8 @@ interface RunProgress {
   readonly undoWithout: readonly string[];
   /** Whether a rollback has moved all previous data back. */
   readonly isDataBack: boolean;
+  /** Set if the nodes may still need the snapshot, but none can read its copy. */
+  readonly isSnapshotMissing?: boolean;
 }
 
 const probeMsMax = 2_000;
@@ -54,7 +56,7 @@ export async function stoppedOperationFailure(
   failure: Failure,
   cluster: Cluster,
   operation: UnfinishedOperation,
-  { members, undoWithout, isDataBack }: RunProgress,
+  { members, undoWithout, isDataBack, isSnapshotMissing }: RunProgress,
 ): Promise<Failure> {
   const { parts } = failure;
   const isUp = members === 'untouched' || (await isServing(cluster));
@@ -69,6 +71,9 @@ export async function stoppedOperationFailure(
         ]
       : []),
     ...undoAdvice(operation),
+    ...(isSnapshotMissing && operation.kind === 'restore' && operation.canUndo
+      ? ['no node can read its copy of the snapshot; if that lasts, roll back, then start the restore again']
+      : []),
     ...(undoWithout.length > 0
       ? [`or finish the rollback now: ${coordinator()} restore undo --without ${undoWithout.join(' ')}`]
       : []),
