@@ -195,6 +195,12 @@ function intentOf({ journal }: ObservedState, wantsRejoin: boolean): HealPlan['i
 const servesAbandoned = ['fence', 'stopFormer', 'writesLost'];
 
 /**
+ * These rules stop only an etcd that has lost WAL entries and has not served yet. That completes the check before its
+ * start, which no pause skips, and interrupts no client.
+ */
+const stopsStaleMember = ['rejoinRolledBack', 'rejoinCorrupt'];
+
+/**
  * Steps that may be needed to start etcd. `adoptMember` is needed after a manual member replacement. `restoreFiles`
  * rewrites etcd.conf after an agent or etcd upgrade.
  */
@@ -206,12 +212,13 @@ const startsIt: readonly HealStep['kind'][] = ['adoptMember', 'restoreFiles', 's
  * - replaces the member at an operator's request
  * - continues a repair that has already removed the old member
  * - checks the WAL, and starts etcd at boot or at an operator's request
- * - stops etcd if its cluster has been replaced
+ * - stops etcd if its cluster has been replaced, or before it forms a quorum on a rolled-back disk
  */
 function unlessBlocked(observed: ObservedState, outcome: HealOutcome): HealOutcome {
   if (outcome.kind !== 'step' || observed.journal !== undefined || isCheck(outcome.step)) return outcome;
   if (startsIt.includes(outcome.step.kind) && isStartRequested(observed)) return outcome;
   if (servesAbandoned.includes(outcome.rule)) return outcome;
+  if (outcome.step.kind === 'stopEtcd' && stopsStaleMember.includes(outcome.rule)) return outcome;
   const changing = startsIt.includes(outcome.step.kind) ? [] : peersInTransition(observed);
   if (changing.length > 0)
     return blockOutcome(

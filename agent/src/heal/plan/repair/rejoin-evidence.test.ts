@@ -376,6 +376,25 @@ describe('each rejoin rule, before the safety checks', () => {
     );
   });
 
+  it.each<[string, Change]>([
+    ['during a pause', { pause: { until: '2026-11-25T13:00:00Z', reason: 'new memory', by: 'ann' } }],
+    ['in watch mode', { policy: { ...observed().policy, mode: 'watch' } }],
+    ['during a change of coordinator', { isReenrolled: true, peers: [peer(0), unreachablePeer(1)] }],
+  ])('%s, stops a rolled-back member only if it has not served yet', (_, change) => {
+    const stepIf = (hasServed: boolean) =>
+      plannedStep(
+        observed({
+          ...outage,
+          ...change,
+          disk: { kind: 'checked', position: undefined, remembered: undefined, why: '', behind: true },
+          service: { ...observed().service, hasServed },
+          own: { kind: 'silent', why: '' },
+        }),
+      );
+    expect(stepIf(false)).toEqual({ kind: 'stopEtcd' });
+    expect(stepIf(true)).toBeUndefined();
+  });
+
   it('keeps outvoted data if the mismatch is new, or if the revisions have diverged', () => {
     const hashes = { kind: 'differ', others: [testMemberId(2)], agreeing: 2 } as const;
     expectReplacedUnless(
