@@ -183,3 +183,12 @@ describe('a proven rollback', () => {
     expect(await check('6')).toBe('behind');
   });
 });
+
+it('a proof that could not be read is read again', async () => {
+  await check('5');
+  startAgent();
+  const read = vi.spyOn(node.host.files, 'readText').mockRejectedValue(new FileError('read', '', 'EIO', ''));
+  await observe();
+  read.mockRestore();
+  expect(await check()).toBe('behind');
+});

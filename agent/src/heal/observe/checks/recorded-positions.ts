@@ -24,7 +24,8 @@ type Proof = z.infer<typeof proofSchema>;
 export class RecordedPositions {
   onOverride: (lost: RecordedPosition) => Promise<unknown> = async () => {};
   private readonly file: StateFile<Proof>;
-  private loading: Promise<void> | undefined;
+  /** An unreadable file blocks no start, but is read again until a new proof replaces it. */
+  private isLoaded = false;
   private proof: Proof | undefined;
   private isSaved = true;
   /** The latest reports, by peer and member. */
@@ -37,7 +38,6 @@ export class RecordedPositions {
     this.file = new StateFile(host.files, host.paths.diskRollback, {
       schema: proofSchema,
       onDamage: 'absent',
-      onReadError: 'absent',
     });
   }
 
@@ -48,10 +48,7 @@ export class RecordedPositions {
 
   /** Call this before the other methods. */
   async learn(memberId: string, peers: readonly PeerObservation[]): Promise<void> {
-    this.loading ??= this.file.read().then((proof) => {
-      this.proof = proof;
-    });
-    await this.loading;
+    if (!this.isLoaded) await this.load().catch(ignoreErrors(FileError));
     if (!this.isSaved) await this.save(this.proof);
     for (const peer of peers) {
       const report = peer.kind === 'up' && peer.view.remembered.find((each) => each.memberId === memberId);
@@ -102,9 +99,17 @@ export class RecordedPositions {
     } else if (isServing) await this.save(undefined);
   }
 
+  private async load(): Promise<void> {
+    const stored = await this.file.read();
+    // A save during the read is newer.
+    if (!this.isLoaded) this.proof = stored;
+    this.isLoaded = true;
+  }
+
   /** If the disk is full, the proof applies from memory until it can be written. */
   private async save(proof: Proof | undefined): Promise<void> {
     this.proof = proof;
+    this.isLoaded = true;
     this.isSaved = (await this.file.save(proof).then(() => true, ignoreErrors(FileError))) === true;
   }
 }
