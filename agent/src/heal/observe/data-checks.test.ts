@@ -30,7 +30,7 @@ beforeEach(() => {
 /** Without `index`, no peer responds. With `pid`, etcd waits for its first quorum. */
 async function observe(index?: string, pid?: number, change: Partial<ObservedState> = {}) {
   const remembered = [{ memberId: node.spec.memberId, term: '2', index: index ?? '' }];
-  const peers = [index === undefined ? unreachablePeer(0) : peer(0, { remembered })];
+  const peers = change.peers ?? [index === undefined ? unreachablePeer(0) : peer(0, { remembered })];
   const facts = observed({
     service: { ...observed().service, kind: pid ? 'activating' : 'conditionFailed', hasServed: false },
     own: { kind: 'silent', why: '' },
@@ -191,4 +191,43 @@ it('a proof that could not be read is read again', async () => {
   await observe();
   read.mockRestore();
   expect(await check()).toBe('behind');
+});
+
+describe('after an override of a proof at index 100', () => {
+  const reports = (...indexes: string[]) => ({
+    peers: indexes.map((index, at) =>
+      peer(at, { remembered: [{ memberId: node.spec.memberId, term: '2', index }] }),
+    ),
+  });
+  beforeEach(async () => {
+    await check('100');
+    override();
+    await observe('100', 1);
+  });
+
+  it('a second rollback is detected below that index, and the right disk ends it', async () => {
+    await observe(undefined, 1, { ...serving, ...reports('100', '3') });
+    startAgent();
+    expect(await check(undefined, reports('100', '5'))).toBe('behind');
+    expect(await check(undefined, reports('100', '5'))).toBe('behind');
+    await rewrite('abcde');
+    expect(await check(undefined, reports('100', '5'))).toBe('current');
+    writeFile(node.host.paths.diskVerified, 'boot\n');
+    await observe(undefined, 2, serving);
+    expect(await check('100'), 'the first loss stays accepted').toBe('current');
+  });
+
+  it('a second override accepts both losses', async () => {
+    await observe(undefined, 1, { ...serving, ...reports('100', '3') });
+    await check(undefined, reports('100', '5'));
+    await observe(undefined, 2);
+    startAgent();
+    expect(await check(undefined, reports('100', '5'))).toBe('current');
+  });
+
+  it('an agent that returns later with a record of the accepted loss blocks no start', async () => {
+    expect(await check(undefined, reports('100', '99'))).toBe('current');
+    startAgent();
+    expect(await check(undefined, reports('100', '99'))).toBe('current');
+  });
 });

@@ -131,6 +131,6 @@ export function etcdState({ status, list }: EndpointObservation): EtcdState {
   return status === undefined ? 'silent' : 'unhealthy';
 }
 
-function higher(a: string | undefined, b: string): string {
+export function higher(a: string | undefined, b: string): string {
   return a !== undefined && BigInt(a) > BigInt(b) ? a : b;
 }
