@@ -1,4 +1,4 @@
-import { readFileSync, statSync, utimesSync } from 'node:fs';
+import { readFileSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MemberId } from '@etcd-agent/etcd';
 import { FileError } from '@etcd-agent/platform';
@@ -229,5 +229,60 @@ describe('after an override of a proof at index 100', () => {
     expect(await check(undefined, reports('100', '99'))).toBe('current');
     startAgent();
     expect(await check(undefined, reports('100', '99'))).toBe('current');
+  });
+});
+
+describe('a rollback that only the WAL mark proves', () => {
+  function reboot() {
+    rmSync(node.host.paths.diskVerified, { force: true });
+    startAgent();
+  }
+  beforeEach(async () => {
+    node.writeData({ entries: [...'abcde'] });
+    writeFile(node.host.paths.diskVerified, 'boot\n');
+    await tracker.follow({ pid: 1, dataDir: node.dataDir, memberId: node.spec.memberId as MemberId });
+    await rewrite('abc');
+  });
+
+  it('outlasts a reboot, until the right disk is back', async () => {
+    expect(await check()).toBe('behind');
+    reboot();
+    expect(await check()).toBe('behind');
+    expect((await checks.compareDisk(node.spec, undefined, undefined)).disk).toMatchObject({ behind: true });
+    await rewrite('ab');
+    expect(await check()).toBe('behind');
+    await rewrite('abcde');
+    expect(await check()).toBe('current');
+  });
+
+  it('ends with a disk that has only a later commit index', async () => {
+    node.writeData({ entries: [...'abc'], commitsLate: true });
+    await check();
+    reboot();
+    await rewrite('abc');
+    expect(await check()).toBe('current');
+  });
+
+  it('ends once the WAL matches the mark again, even at the same position', async () => {
+    await rewrite('abcdX');
+    expect(await check()).toBe('behind');
+    await rewrite('abcde');
+    expect(await check()).toBe('current');
+    reboot();
+    expect(await check()).toBe('current');
+  });
+
+  it("ends with the operator's override", async () => {
+    await check();
+    reboot();
+    override();
+    expect(await observe(undefined, 2)).toBe('unchecked');
+    reboot();
+    expect(await check()).toBe('current');
+  });
+
+  it('is not confused with an unsynced tail that a power cut discarded', async () => {
+    reboot();
+    expect(await check()).toBe('current');
   });
 });

@@ -56,7 +56,13 @@ export class DataChecks {
       this.wal.noteRunning(spec, service.kind === 'active');
       await this.positions.noteRunning(memberId, pid, isServing);
       if (journal === undefined && awaitsFirstQuorum(facts)) await this.wal.checkUnjoined(spec, pid);
-    } else if (await this.wal.noteStopped(spec, service.isStartWaiting === true)) this.lostWrites.forget();
+    } else {
+      // A read that finishes during `noteStopped` may already be outdated.
+      const end = this.wal.currentEnd;
+      if (await this.wal.noteStopped(spec, service.isStartWaiting === true)) this.lostWrites.forget();
+      if (end !== undefined && end === this.wal.currentEnd && isOwnWal(spec, facts))
+        await this.positions.noteMarks(memberId, end);
+    }
     // Until etcd has a process, the unit's script decides. It lets an operator's override pass, and nothing else.
     const isInScript = service.kind === 'activating' && pid === undefined;
     const disk: DiskCheck = isInScript ? { kind: 'notChecked' } : this.wal.facts(memberId);
@@ -107,8 +113,9 @@ export class DataChecks {
     ]);
     await this.positions.learn(spec.memberId, peers);
     if (end.position !== undefined) await this.positions.compare(spec.memberId, end.position, undefined);
+    const isCut = end.isCut || this.positions.wasCut(spec.memberId, end);
     return {
-      disk: deriveDiskCheck(end, this.positions.of(spec.memberId)),
+      disk: deriveDiskCheck({ ...end, isCut }, this.positions.of(spec.memberId)),
       log: { ...(await this.lostWrites.run(spec, end, cluster)), forMs: 0 },
     };
   }
@@ -123,4 +130,10 @@ export class DataChecks {
     if (kind === 'quarantineData') this.database.forget();
     if (kind === 'finishRepair') await this.lostWrites.clear();
   }
+}
+
+/** Any other WAL contradicts the marks without being a rollback. */
+function isOwnWal({ memberId, cluster, hold }: MemberSpec, { data: { wal }, journal }: Facts): boolean {
+  if (hold !== undefined || journal !== undefined || wal.kind !== 'present') return false;
+  return wal.memberId === memberId && wal.clusterId === cluster.clusterId;
 }

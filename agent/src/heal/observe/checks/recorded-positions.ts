@@ -2,6 +2,7 @@
  * Collects the raft positions that agents have recorded for the local member. A report stays valid after its sender has
  * gone, and one that proves a rollback is stored, so that it also survives a reboot.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { FileError, ignoreErrors, readDiskVerified } from '@etcd-agent/platform';
 import { type RaftPositionView, raftPositionSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
@@ -10,6 +11,7 @@ import { StateFile } from '../../../host/state/state-file.js';
 import { higher, type ObservationHistory } from '../cluster/observation-history.js';
 import type { PeerObservation } from '../cluster/observe-cluster.js';
 import { isBeyond, type RecordedPosition } from '../derive-state.js';
+import type { WalEndPosition } from '../local/local-facts.js';
 
 const recordSchema = z.object({
   memberId: z.string(),
@@ -22,6 +24,11 @@ const recordSchema = z.object({
       pid: z.int().optional(),
     })
     .optional(),
+  /**
+   * The end of a WAL that contradicted the WAL mark or the stop mark, which do not survive a reboot. The marks name no
+   * position, and the lost records may contain no entry.
+   */
+  cut: z.object({ ...raftPositionSchema.shape, commit: z.number() }).optional(),
   /** The position up to which an operator has accepted the loss. */
   accepted: z
     .object({
@@ -40,6 +47,8 @@ export class RecordedPositions {
   private isLoaded = false;
   private record: RollbackRecord | undefined;
   private isSaved = true;
+  /** Whether this process found the cut itself. The marks then still exist, and are more exact. */
+  private hasMarks = false;
   /** The latest reports, by peer and member. */
   private readonly reports = new Map<string, RecordedPosition>();
 
@@ -94,19 +103,38 @@ export class RecordedPositions {
     if (!isKnown || (pid === undefined && known.pid !== undefined)) await this.save({ ...record, proof });
   }
 
+  /** Stores or withdraws the finding of the marks. `end` must describe this member's stopped WAL as it is now. */
+  async noteMarks(memberId: string, end: WalEndPosition & { readonly isCut: boolean }): Promise<void> {
+    const { position, commit = 0, damaged, isCut } = end;
+    // A damaged WAL is still damaged after a reboot.
+    if (position === undefined || damaged || !(isCut || this.hasMarks)) return;
+    this.hasMarks = isCut;
+    const record = this.recordOf(memberId);
+    const cut = isCut ? { ...position, commit } : undefined;
+    if (!isDeepStrictEqual(cut, record.cut)) await this.save({ ...record, cut });
+  }
+
+  /** Whether the WAL has nothing more than one that the marks showed to be cut. */
+  wasCut(memberId: string, { position, commit = 0 }: WalEndPosition): boolean {
+    const { cut } = this.recordOf(memberId);
+    if (cut === undefined || position === undefined || this.hasMarks) return false;
+    return !isBeyond(position, cut) && commit <= cut.commit;
+  }
+
   /** Ends the proof if an operator has started etcd in spite of it, or if the member serves again. */
   async noteRunning(memberId: string, pid: number, isServing: boolean): Promise<void> {
     if (isServing) this.reports.clear();
     // An undone restore brings the previous member back, so its proof stays.
-    const { proof, accepted } = this.recordOf(memberId);
-    if (proof === undefined) return;
+    const { proof, cut, accepted } = this.recordOf(memberId);
+    if (proof === undefined && cut === undefined) return;
     const approval = await readDiskVerified(this.host.files, this.host.paths.diskVerified);
-    if (approval?.bootId === '' && proof.pid !== pid) {
+    const isOverridden = approval?.bootId === '' && proof?.pid !== pid;
+    if (isOverridden && proof !== undefined) {
       const term = higher(accepted?.term, proof.term);
       const index = higher(accepted?.index, proof.index);
       await this.save({ memberId, accepted: { term, index, firstIndexes: {} } });
       await this.onOverride({ ...proof, memberId }).catch(ignoreErrors(FileError));
-    } else if (isServing) await this.save({ memberId, accepted });
+    } else if (isOverridden || isServing) await this.save({ memberId, accepted });
   }
 
   private reported(memberId: string): RecordedPosition[] {
@@ -141,7 +169,7 @@ export class RecordedPositions {
 
   /** If the disk is full, the record applies from memory until it can be written. */
   private async save(record: RollbackRecord | undefined): Promise<void> {
-    const isEmpty = (record?.proof ?? record?.accepted) === undefined;
+    const isEmpty = (record?.proof ?? record?.cut ?? record?.accepted) === undefined;
     this.record = isEmpty ? undefined : record;
     this.isLoaded = true;
     this.isSaved = (await this.file.save(this.record).then(() => true, ignoreErrors(FileError))) === true;

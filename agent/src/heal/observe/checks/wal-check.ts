@@ -125,11 +125,16 @@ export class WalCheck {
     this.quickChanges = 0;
   }
 
+  /** The result of the last read, unless `noteStopped` has found it outdated. */
+  get currentEnd(): CheckedWalEnd | undefined {
+    return this.stopped?.isOutdated ? undefined : this.stopped?.result?.end;
+  }
+
   facts(memberId: string): DiskCheck {
     const end = this.stopped?.result?.end ?? this.running;
     if (end === undefined) return { kind: 'notChecked' };
     return deriveDiskCheck(
-      end,
+      { ...end, isCut: end.isCut || this.positions.wasCut(memberId, end) },
       this.stopped?.isOutdated ? this.stopped.recorded : this.positions.of(memberId),
     );
   }
