@@ -213,6 +213,7 @@ it('a disk check detects that the running cluster has lost writes, and a start d
   node.service = 'inactive';
   node.host.database.check = async () => ({ kind: 'sound', warnings: [] });
   node.etcd.statuses[0] = { raftIndex: '2' };
+  node.blockingSleepMs = 1_000;
   plan = () => ({ kind: 'checkDisk' });
   await runRounds(() => {});
   expect((await observe()).log.kind).toBe('lost');

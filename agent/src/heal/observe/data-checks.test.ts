@@ -2,11 +2,12 @@ import { readFileSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MemberId } from '@etcd-agent/etcd';
 import { FileError } from '@etcd-agent/platform';
-import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WalTracker } from '../../member/data/wal-tracker.js';
 import { writeFile } from '../../member/testing/fake-node.js';
 import type { ObservedState } from '../plan/observed-state.js';
-import { observed, peer, unreachablePeer } from '../plan/testdata/observed-states.js';
+import { planHeal } from '../plan/plan-heal.js';
+import { observed, peer, stoppedState, unreachablePeer } from '../plan/testdata/observed-states.js';
 import { StepFixture } from '../testing/step-fixture.js';
 import { DatabaseCheck } from './checks/database-check.js';
 import { ObservationHistory } from './cluster/observation-history.js';
@@ -15,13 +16,15 @@ import { DataChecks } from './data-checks.js';
 let node: StepFixture;
 let tracker: WalTracker;
 let checks: DataChecks;
+const onRead = vi.fn();
 function startAgent() {
   tracker = new WalTracker(node.host);
   const database = new DatabaseCheck(node.host, { onVerdict() {}, onDoubt() {} });
-  checks = new DataChecks(node.host, database, tracker, new ObservationHistory([]));
+  checks = new DataChecks(node.host, database, tracker, new ObservationHistory([]), onRead);
 }
 beforeEach(() => {
   node = new StepFixture();
+  node.blockingSleepMs = 0;
   node.writeData();
   node.host.database.check = async () => ({ kind: 'sound', warnings: [] });
   startAgent();
@@ -284,5 +287,59 @@ describe('a rollback that only the WAL mark proves', () => {
   it('is not confused with an unsynced tail that a power cut discarded', async () => {
     reboot();
     expect(await check()).toBe('current');
+  });
+});
+
+describe('a slow read of the WAL', () => {
+  const stopped = stoppedState({ kind: 'conditionFailed', override: 'echo >cleared' });
+  let gate: { resolve(): void; reject(error: Error): void };
+  async function plan() {
+    const facts = observed({ ...stopped, peers: [peer(0), peer(1)] });
+    const results = await checks.observe(node.spec, facts, node.etcd.observation(), undefined);
+    return planHeal({ ...facts, ...results });
+  }
+  beforeEach(async () => {
+    const database = { kind: 'accepted' } as const;
+    vi.spyOn(DatabaseCheck.prototype, 'observe').mockResolvedValue(database);
+    onTestFinished(() => void vi.restoreAllMocks());
+    const opened = new Promise<void>((resolve, reject) => {
+      gate = { resolve, reject };
+    });
+    const checksums = tracker.checksums.bind(tracker);
+    vi.spyOn(tracker, 'checksums').mockImplementation((dataDir) => opened.then(() => checksums(dataDir)));
+    node.blockingSleepMs = Number.POSITIVE_INFINITY;
+    onRead.mockClear();
+    await checks.checkDisk(node.spec, undefined);
+    node.blockingSleepMs = 0;
+    await vi.waitFor(() => expect(tracker.checksums).toHaveBeenCalled());
+  });
+
+  it('continues in the background, while the plan shows the wait and how to skip it', async () => {
+    expect(await plan()).toMatchObject({
+      decision: undefined,
+      waiting: [{ rule: 'startEtcd', evidence: { check: 'wal', override: 'echo >cleared' } }],
+    });
+    gate.resolve();
+    await vi.waitFor(() => expect(onRead).toHaveBeenCalled());
+    expect((await plan()).decision?.step.kind, 'the comparison with the cluster').toBe('checkDisk');
+    expect(await check('4')).toBe('behind');
+    expect(tracker.checksums).toHaveBeenCalledOnce();
+  });
+
+  it('fails the next check if it fails', async () => {
+    gate.reject(new FileError('read', '', 'EIO', ''));
+    await vi.waitFor(() => expect(onRead).toHaveBeenCalled());
+    vi.mocked(tracker.checksums).mockRestore();
+    expect((await plan()).decision?.step.kind).toBe('checkDisk');
+    await expect(checks.checkDisk(node.spec, undefined)).rejects.toThrow(FileError);
+    expect(await check()).toBe('current');
+  });
+
+  it('does not count for a WAL that has changed since', async () => {
+    gate.resolve();
+    await vi.waitFor(() => expect(onRead).toHaveBeenCalled());
+    await rewrite('ab');
+    expect(await observe('3')).toBe('unchecked');
+    expect(await check('3')).toBe('behind');
   });
 });

@@ -15,25 +15,34 @@ import { WalCheck } from './checks/wal-check.js';
 import type { ObservationHistory } from './cluster/observation-history.js';
 import { type ClusterObservation, observePeers } from './cluster/observe-cluster.js';
 import { deriveDiskCheck } from './derive-state.js';
-import { readWalEndPosition } from './local/local-facts.js';
+import { readWalEndPosition, type WalEndPosition } from './local/local-facts.js';
 import { LostWritesCheck, type ServingCluster } from './local/lost-writes.js';
 
-/** A database check that takes longer continues in the background. */
+/** A check of the database or the WAL that takes longer continues in the background. */
 const quickCheckMs = 1_000;
 
 type Facts = Pick<ObservedState, 'service' | 'own' | 'cluster' | 'data' | 'journal'>;
+
+interface WalRead {
+  readonly end: Promise<WalEndPosition>;
+  isSettled: boolean;
+}
 
 export class DataChecks {
   readonly positions: RecordedPositions;
   private readonly wal: WalCheck;
   private readonly lostWrites: LostWritesCheck;
   private isRunning = false;
+  /** The read whose result or error `checkDisk` has not used yet. */
+  private walRead: WalRead | undefined;
 
   constructor(
     private readonly host: AgentHost,
     private readonly database: DatabaseCheck,
     followedLog: WalTracker,
     history: ObservationHistory,
+    /** Called when a read of the WAL finishes in the background. */
+    private readonly onRead: () => void,
   ) {
     this.positions = new RecordedPositions(host, history);
     this.wal = new WalCheck(host, followedLog, this.positions);
@@ -51,15 +60,16 @@ export class DataChecks {
     const isServing = own.kind === 'answers' && own.healthy;
     this.isRunning = pid !== undefined;
     await this.positions.learn(memberId, observation.peers);
-    if (data.wal.kind === 'none' || isServing) this.lostWrites.forget();
+    if (data.wal.kind === 'none' || isServing) this.forgetLog();
     if (pid !== undefined) {
+      this.walRead = undefined;
       this.wal.noteRunning(spec, service.kind === 'active');
       await this.positions.noteRunning(memberId, pid, isServing);
       if (journal === undefined && awaitsFirstQuorum(facts)) await this.wal.checkUnjoined(spec, pid);
     } else {
       // A read that finishes during `noteStopped` may already be outdated.
       const end = this.wal.currentEnd;
-      if (await this.wal.noteStopped(spec, service.isStartWaiting === true)) this.lostWrites.forget();
+      if (await this.wal.noteStopped(spec, service.isStartWaiting === true)) this.forgetLog();
       if (end !== undefined && end === this.wal.currentEnd && isOwnWal(spec, facts))
         await this.positions.noteMarks(memberId, end);
     }
@@ -68,8 +78,9 @@ export class DataChecks {
     const disk: DiskCheck = isInScript ? { kind: 'notChecked' } : this.wal.facts(memberId);
     if (disk.kind === 'checked' && disk.behind && disk.position !== undefined)
       await this.positions.compare(memberId, disk.position, pid);
+    const isReading = disk.kind === 'notChecked' && this.walRead?.isSettled === false;
     return {
-      disk,
+      disk: isReading ? { kind: 'notChecked', isReading } : disk,
       log: this.lostWrites.facts(spec, cluster.kind === 'known' ? observation : undefined),
       database: await this.database.observe(spec.etcd.dataDir, service, pid),
     };
@@ -77,10 +88,7 @@ export class DataChecks {
 
   /** Checks the database and the WAL of the stopped etcd. Later observations have the results. */
   async checkDisk(spec: MemberSpec, cluster: ServingCluster | undefined): Promise<void> {
-    await Promise.all([
-      this.database.run(spec.etcd.dataDir, quickCheckMs),
-      this.wal.read(spec).then((end) => this.lostWrites.run(spec, end, cluster)),
-    ]);
+    await Promise.all([this.database.run(spec.etcd.dataDir, quickCheckMs), this.checkWal(spec, cluster)]);
   }
 
   /** Begins the reads that `checkDisk` needs, which also reports their errors. */
@@ -123,12 +131,35 @@ export class DataChecks {
   /** Discards the results, because etcd is about to write to the WAL. */
   noteStart(): void {
     this.wal.forget();
-    this.lostWrites.forget();
+    this.forgetLog();
   }
 
   async noteStep(kind: HealStep['kind']): Promise<void> {
     if (kind === 'quarantineData') this.database.forget();
     if (kind === 'finishRepair') await this.lostWrites.clear();
+  }
+
+  /** After a slow read, the next call compares the logs, with the cluster as it is by then. */
+  private async checkWal(spec: MemberSpec, cluster: ServingCluster | undefined): Promise<void> {
+    this.walRead ??= { end: this.wal.read(spec), isSettled: false };
+    const read = this.walRead;
+    const settled = Promise.allSettled([read.end]).then(() => {
+      read.isSettled = true;
+    });
+    const finished = new AbortController();
+    await Promise.race([settled, this.host.clock.sleep(quickCheckMs, finished.signal).catch(() => {})]);
+    finished.abort();
+    if (!read.isSettled) {
+      void settled.then(this.onRead);
+      return;
+    }
+    this.walRead = undefined;
+    await this.lostWrites.run(spec, await read.end, cluster);
+  }
+
+  private forgetLog(): void {
+    this.walRead = undefined;
+    this.lostWrites.forget();
   }
 }
 

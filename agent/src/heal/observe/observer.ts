@@ -125,7 +125,7 @@ export class Observer {
       onVerdict: onResponse,
       onDoubt: () => void this.keys.request(),
     });
-    this.data = new DataChecks(host, this.database, followedLog, observationHistory);
+    this.data = new DataChecks(host, this.database, followedLog, observationHistory, onResponse);
     this.progress = new RepairProgress(host);
     this.unresponsive = new UnresponsiveCause(host, this.maintenance);
     this.version = new LastServedVersion(host);

@@ -208,7 +208,8 @@ export interface DataDirFacts {
  * with the raft positions that the agents have recorded.
  */
 export type DiskCheck =
-  | { readonly kind: 'notChecked' }
+  /** `isReading` is set while a slow read continues in the background. */
+  | { readonly kind: 'notChecked'; readonly isReading?: true }
   | {
       readonly kind: 'checked';
       /** The last WAL position. If the WAL is damaged, this is the last position before the damage. */

@@ -41,6 +41,15 @@ test.each([{}, paused, watch])('a wait shows its reason, and how to skip it at w
   });
 });
 
+test('a slow WAL check shows how to skip it at what risk', () => {
+  const waits = [waitOf('startEtcd', { check: 'wal', override: 'OVERRIDE' })];
+  const { problems } = diagnosisOf({ n0: { etcd: 'silent', waits } });
+  expect(problems.find(({ id }) => id === 'etcdStopped')).toMatchObject({
+    action: { text: expect.stringContaining('read the WAL') },
+    alternatives: [{ condition: expect.stringContaining('lose acknowledged writes'), command: 'OVERRIDE' }],
+  });
+});
+
 test('the override remains an alternative while the quorum needs the rolled-back member, and no longer', () => {
   const n1: StagedNode = { etcd: 'silent', waits: [waitOf('rejoinRolledBack/diskBehind')] };
   const alternativesWith = (n2: StagedNode) =>

@@ -214,6 +214,11 @@ function start(context: ActionContext): Actions {
       waitAction('the agent starts etcd once the other agents respond, or when its wait ends'),
       ...skipWait(context, 'which can lose acknowledged writes if this disk was restored from a copy'),
     ];
+  if (blocker === undefined && context.evidence.check === 'wal')
+    return [
+      waitAction('the agent starts etcd once it has read the WAL, which etcd must read too'),
+      ...skipWait(context, 'which can lose acknowledged writes if this disk was restored from a copy'),
+    ];
   if (blocker === undefined && context.evidence.override !== undefined)
     return [
       waitAction('the agent starts etcd after its database check, within a minute'),

@@ -83,6 +83,11 @@ export function planStart(reason: 'boot' | 'repair', observed: ObservedState): H
       'checking the database, which takes at most a minute',
       overrideEvidence(observed),
     );
+  if (disk.kind === 'notChecked' && disk.isReading)
+    return blockOutcome(rule, 'checking the WAL for lost entries, which ends once the disk has been read', {
+      check: 'wal',
+      ...overrideEvidence(observed),
+    });
   if (decision.kind !== 'permitted' || disk.kind === 'notChecked')
     return stepOutcome(
       rule,
