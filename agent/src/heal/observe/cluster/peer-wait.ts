@@ -1,6 +1,6 @@
 /**
  * Times a start's wait for unreachable agents. The durations that justify a repair restart after every interruption. This
- * one ends only when the member serves or the host reboots.
+ * one ends only when the member serves, or may have served: after a reboot or a long absence of the agent.
  */
 import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
