@@ -100,6 +100,24 @@ describe.runIf(needs('chromium'))('the web status page with sample cluster state
     expect(await counts('.node', '.edge', '.down', '.side')).toEqual([9, 36, 20, 2]);
   });
 
+  test('the strip and the timeline show the same outages in the same colors', async () => {
+    const { page, show } = await open();
+    const rows = page.locator('.entry[data-rule=outage]');
+    await show('afterOutages');
+    expect(await page.textContent('.strip figcaption')).toContain('2 unplanned outages');
+    for (const [tone, count] of Object.entries({ bad: 1, warn: 1, paused: 2 })) {
+      expect(await page.locator(`.strip rect.${tone}:visible`).count(), tone).toBe(count);
+      expect(await rows.locator(`.shape.${tone}`).count(), tone).toBe(count);
+    }
+    expect(await page.textContent('.strip rect.bad')).toMatch(/^03:12:40: the cluster .* 14 to 20 s.*disk/i);
+    expect(await rows.nth(1).textContent()).toMatch(/^03:12:40Cluster outage .* 14 to 20 s.*disk/);
+    expect(await rows.locator('.kind').count()).toBe(0);
+    await show('noQuorum');
+    expect(await rows.locator('.kind').allInnerTexts()).toEqual(['ongoing']);
+    await show('healthy');
+    expect(await page.textContent('.strip figcaption')).toContain('No unplanned outage recorded');
+  });
+
   test('shows HTML in cluster data as plain text, and loads nothing from other sites', async () => {
     const { page, show } = await open();
     await show('longText');

@@ -7,6 +7,8 @@ import type {
   LiveStatusDocument,
   TimelineEntry,
 } from '../cluster/live/document.js';
+import type { Outage } from '../cluster/outages/merge-outages.js';
+import { outageEntry, outageRow } from '../cluster/outages/outage-text.js';
 
 const nowMs = Date.parse('2026-03-02T09:30:00.000Z');
 const ago = (seconds: number): string => new Date(nowMs - seconds * 1000).toISOString();
@@ -83,6 +85,33 @@ const history: readonly TimelineEntry[] = [
   { ...event(260_000, '', 'done', 'bootstrap', 'by root'), source: 'operator', rule: null, nodes: names },
 ];
 
+function outage(
+  secondsAgo: number,
+  seconds: number,
+  scope: Outage['scope'],
+  cause: Outage['cause'],
+  members: readonly string[],
+): Outage {
+  const downMs = nowMs - secondsAgo * 1000;
+  const stillDownMs = downMs + seconds * 1000;
+  const times = { servedMs: downMs - 3_000, downMs, stillDownMs };
+  const isOver = seconds < secondsAgo;
+  return {
+    ...times,
+    ...(isOver && { backMs: stillDownMs + 3_000 }),
+    scope,
+    cause,
+    members,
+    origins: members,
+    detail: '',
+  };
+}
+
+function withOutages(outages: readonly Outage[], entries: readonly TimelineEntry[]): Partial<LiveCluster> {
+  const timeline = [...outages.map(outageEntry), ...entries].sort((a, b) => b.at.localeCompare(a.at));
+  return { outages: outages.map(outageRow), timeline };
+}
+
 const certificate = (on: string, name: string, daysLeft: number) =>
   ({ node: on, name, notAfter: ago(-daysLeft * 86_400 - 60), daysLeft, standing: 'good' }) as const;
 
@@ -147,6 +176,26 @@ const slowFigure = 'a WAL sync takes 302 ms; clients write 14.2 MiB/s';
 
 export const liveSamples = {
   healthy: sample({}),
+  afterOutages: sample({
+    problems: [
+      problemOf('recentOutage', {
+        severity: 'note',
+        cause: 'the cluster did not serve for 14 to 20 s at 2026-03-02 03:12:40 UTC (6h ago)',
+        consequence: 'The disk stalled on etcd1, etcd2, etcd3',
+        detail: 'the worst of 2 unplanned outages in the last 24 hours',
+        actions: [taskAction([], 'check the storage, and any backup or snapshot that ran at that time')],
+      }),
+    ],
+    ...withOutages(
+      [
+        outage(70_000, 3_600, 'member', 'reboot', ['etcd3']),
+        { ...outage(40_000, 0, 'election', 'unknown', ['etcd2']), leader: 'etcd1' },
+        outage(22_640, 14, 'cluster', 'disk', names),
+        { ...outage(9_380, 11, 'member', 'planned', ['etcd2']), detail: 'a restart' },
+      ],
+      history,
+    ),
+  }),
   repairing: sample({
     serviceVerdict: 'degraded',
     verdict: 'degraded',
@@ -272,10 +321,10 @@ export const liveSamples = {
       unreachableNode(2),
     ],
     links: links((from) => (from === 'etcd1' ? down : { state: 'unknown', text: '' })),
-    timeline: [
-      event(38, 'etcd1', 'waiting', 'The agent finds no quorum', quorumLost.text, 'quorumLost'),
-      ...history,
-    ],
+    ...withOutages(
+      [{ ...outage(48, 48, 'cluster', 'unreachable', names), origins: ['etcd2', 'etcd3'] }],
+      [event(38, 'etcd1', 'waiting', 'The agent finds no quorum', quorumLost.text, 'quorumLost'), ...history],
+    ),
   }),
   writesFail: sample({
     serviceVerdict: 'rejectingWrites',

@@ -48,6 +48,7 @@ async function capture(): Promise<void> {
     await coordinator('playground', 'break', 'follower', '--wipe', '--no-follow', ...dir);
     await page.waitForSelector('[data-problem=dataMissing]:has-text("WAL is missing")');
     await page.waitForSelector('.drawing .edge:not(.up) >> nth=1', { state: 'attached' });
+    await page.waitForSelector('.strip rect.warn');
     await page.screenshot({ path: target });
   } finally {
     ui.kill('SIGINT');

@@ -208,6 +208,7 @@ const ruleTitles: ReadonlyMap<string, string> = new Map(
     removeMember: 'Member removal',
     restartEtcd: 'Planned restart',
     snapshot: 'Scheduled snapshot',
+    archive: 'Continuous backup',
     upload: 'Snapshot upload',
     webhook: 'Webhook delivery',
   }),

@@ -14,12 +14,12 @@ const at = (second: number) => new Date(Date.UTC(2026, 0, 1, 0, 0, second)).toIS
 function agent(
   index: number,
   seconds: readonly number[],
-  { offsetMs = 0, certificate = 'a', rule = 'r' } = {},
+  { offsetMs = 0, certificate = 'a', rule = 'r', kindAt = (_second: number): string => 'done' } = {},
 ): NodeLink {
   const events = seconds.map((second, seq) => ({
     seq: seq + 1,
     at: at(second),
-    kind: 'done',
+    kind: kindAt(second),
     rule,
     message: `${second}`,
   }));
@@ -63,11 +63,36 @@ test("the events of a reinstalled agent are read from the start, and renewing an
   expect(texts(timeline)).toEqual(['6', '5', '1']);
 });
 
-test('scheduled snapshots do not push other entries out', async () => {
+// Pruning and test restores use the rules of the snapshots, the uploads and the archive.
+test.each(['snapshot', 'upload', 'archive', 'diskBudget'])(
+  'routine %s events are omitted, and do not hide an earlier failure or wait',
+  async (rule) => {
+    const timeline = new EventTimeline();
+    const seconds = Array.from({ length: 3_000 }, (_, second) => second);
+    const kindAt = (second: number) => ['failed', 'waiting', 'decided'][second] ?? 'done';
+    await timeline.readEvents([agent(0, seconds, { rule, kindAt })]);
+    expect(timeline.entries(false).map(({ kind }) => kind)).toEqual(['waiting', 'failed']);
+  },
+);
+
+test('an outage is listed among the events at the time when it began', async () => {
   const timeline = new EventTimeline();
-  const hours = Array.from({ length: liveStatusLimits.timelineEntriesMax }, (_, hour) => 3_600 * (hour + 1));
-  await timeline.readEvents([agent(0, [1]), agent(1, hours, { rule: 'snapshot' })]);
-  expect(texts(timeline)).toEqual(['1']);
+  await timeline.readEvents([agent(0, [10, 30])]);
+  const downMs = Date.parse(at(20));
+  const times = { servedMs: downMs - 2_000, downMs, stillDownMs: downMs + 14_000, backMs: downMs + 18_000 };
+  const outage = {
+    ...times,
+    scope: 'member',
+    members: ['n1'],
+    origins: ['n1'],
+    cause: 'disk',
+    detail: '',
+  } as const;
+  expect(timeline.entries(false, [outage])).toMatchObject([
+    { text: '30' },
+    { at: at(20), rule: 'outage', nodes: ['n1'], text: expect.stringContaining('14 to 20 s') },
+    { text: '10' },
+  ]);
 });
 
 test('only the newest entries are kept', async () => {

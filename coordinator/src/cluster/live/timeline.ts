@@ -53,10 +53,11 @@ export class EventTimeline {
     const { nodeAddress, certificateSha256: certificate, clock } = agent;
     const cursor = this.cursors.get(nodeAddress.name);
     // A reinstalled agent has a new certificate, and numbers its events from 1 again.
+    // The first read has no limit, because the newest events may all be routine. An agent keeps a few thousand.
     const { events, newest } =
       cursor?.certificate === certificate
         ? await readEventsAfter(agent, cursor.seq)
-        : await readNewestEvents(agent, { sinceMs: undefined, limit: liveStatusLimits.timelineEntriesMax });
+        : await readNewestEvents(agent, { sinceMs: undefined, limit: undefined });
     this.cursors.set(nodeAddress.name, { certificate, seq: newest });
     const offsetMs = significantOffsetMs(clock);
     return events

@@ -2,6 +2,7 @@
 
 import type { LiveCluster, TimelineEntry } from '@etcd-agent/coordinator';
 import { useMemo, useState } from 'preact/hooks';
+import { outageStyle } from '../model/outages.js';
 import type { DisplayState } from '../model/states.js';
 import { formatDate, formatTime, formatTimeZone } from '../model/text.js';
 import { Icon } from './icon.js';
@@ -19,7 +20,7 @@ const kinds: Readonly<Record<TimelineEntry['kind'], DisplayState>> = {
 };
 
 export function Timeline({ cluster }: { cluster: LiveCluster }) {
-  const { timeline, observedAt } = cluster;
+  const { timeline, outages, observedAt } = cluster;
   const [source, setSource] = useState<keyof typeof sources>('all');
   // The page renders every second, and this is by far its longest list.
   const days = useMemo(() => {
@@ -36,12 +37,12 @@ export function Timeline({ cluster }: { cluster: LiveCluster }) {
         </h3>
         <ol>
           {entries.map((entry) => (
-            <Entry key={entry.id} entry={entry} />
+            <Entry key={entry.id} entry={entry} outages={outages} />
           ))}
         </ol>
       </div>
     ));
-  }, [timeline, observedAt, source]);
+  }, [timeline, outages, observedAt, source]);
   const filter = (
     <OptionPicker label="Show entries from" options={sources} value={source} onChange={setSource} />
   );
@@ -53,8 +54,12 @@ export function Timeline({ cluster }: { cluster: LiveCluster }) {
   );
 }
 
-function Entry({ entry: { at, nodes, kind, rule, title, text } }: { entry: TimelineEntry }) {
-  const { tone, word } = kinds[kind];
+function Entry({ entry, outages }: { entry: TimelineEntry; outages: LiveCluster['outages'] }) {
+  const { at, nodes, kind, rule, title, text } = entry;
+  const outage = outages.find((each) => each.startedAt === at && each.text === text);
+  // An outage has the same color as on the strip.
+  const { tone, word } = outage ? { tone: outageStyle(outage).tone, word: 'ongoing' } : kinds[kind];
+  const showsWord = outage ? outage.endedAt === null : kind !== 'done' || rule === null;
   return (
     <li class="entry" data-rule={rule}>
       <time dateTime={at}>{formatTime(new Date(at))}</time>
@@ -64,9 +69,7 @@ function Entry({ entry: { at, nodes, kind, rule, title, text } }: { entry: Timel
           <strong class={rule === null ? 'typed' : ''} title={rule ?? undefined}>
             {title}
           </strong>{' '}
-          {(kind !== 'done' || rule === null) && rule !== 'outage' && (
-            <span class={`kind ${tone}`}>{word}</span>
-          )}
+          {showsWord && <span class={`kind ${tone}`}>{word}</span>}
         </span>{' '}
         <span class="facts" title={nodes.join(', ')}>
           {nodes.join(', ')}

@@ -2,6 +2,7 @@ import { type LiveCluster, type LiveLink, loadLiveSamples } from '@etcd-agent/co
 import { describe, expect, test } from 'vitest';
 import { freshnessOf } from './freshness.js';
 import { canvasSize, networkGraphOf } from './network.js';
+import { outageStripOf } from './outages.js';
 import { agentsState, faultToleranceState, nodeState, verdictState } from './states.js';
 import { formatSize, sentenceCase, shortName } from './text.js';
 
@@ -21,6 +22,35 @@ describe('the freshness of the data on the status page', () => {
     expect(freshnessOf(live, 'refused', 0).problem).toBeDefined();
     const error = { what: 'no state', next: ['coordinator init'] };
     expect(freshnessOf({ ...live, error }, 'open', 0).problem?.next).toEqual(error.next);
+  });
+});
+
+describe('the outage strip', () => {
+  const night = samples.afterOutages.cluster!;
+
+  test('the worst outage is drawn last and highest, and only unplanned outages are counted', () => {
+    const { marks, summary } = outageStripOf(night);
+    expect(marks.map(({ tone, height }) => `${tone} ${height}`)).toEqual([
+      'paused 35',
+      'paused 35',
+      'warn 65',
+      'bad 100',
+    ]);
+    expect(summary).toBe('2 unplanned outages');
+    expect(outageStripOf(healthy)).toEqual({ marks: [], summary: 'No unplanned outage recorded' });
+  });
+
+  test.each([
+    ['of six hours is drawn to scale', 12, 6, 50, 25],
+    ['of a few seconds remains visible', 12, 11.999, 50, 1.2],
+    ['that began before the strip is cut off', 30, 18, 0, 25],
+    ['that continues reaches the right edge', 6, null, 75, 25],
+    ['that has just begun stays inside the strip', 0, null, 98.8, 1.2],
+  ])('an outage %s', (_, startHours, endHours, x, width) => {
+    const ago = (hours: number) => new Date(Date.parse(night.observedAt) - hours * 3_600_000).toISOString();
+    const times = { startedAt: ago(startHours), endedAt: endHours === null ? null : ago(endHours) };
+    const { marks } = outageStripOf({ ...night, outages: [{ ...night.outages[0]!, ...times }] });
+    expect(marks).toMatchObject([{ x: expect.closeTo(x), width: expect.closeTo(width) }]);
   });
 });
 
