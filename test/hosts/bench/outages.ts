@@ -17,7 +17,7 @@ import { type OutageFault, type OutageFaultName, outageFaults } from '../../worl
 import { installEtcdctl } from '../lab/etcd-packages.js';
 import { agentFromPackage, type LabHost } from '../lab/host.js';
 import type { Lab } from '../lab/lab.js';
-import { eventsSince, initCoordinator, waitUntilHealthy } from '../lab/operator.js';
+import { eventsSince, initCoordinator } from '../lab/operator.js';
 import { withLab } from './with-lab.js';
 
 const writePauseMs = 100;
@@ -96,7 +96,7 @@ async function stage(world: HostsWorld, name: OutageFaultName, scope: Scope): Pr
   await lab.onAll((host) => host.must('systemctl', 'reset-failed', 'etcd'));
   const startedMs = Date.now();
   await fault.run({ lab, hosts, disks: hosts.map((host) => disks.get(host)!), forMs });
-  await waitUntilHealthy(lab);
+  await (scope === 'idle' ? sleep(settleMs) : world.waitUntilHealthy());
   await sleep(settleMs);
   const listed = await listedOutages(lab, startedMs);
   const gaps = gapsOf(application, hosts, startedMs).map(({ fromMs, untilMs }) => untilMs - fromMs);
