@@ -139,7 +139,7 @@ describe('the note in status', () => {
         detail: expect.stringContaining('2 unplanned outages'),
       },
     ]);
-    expect(diagnosis.headline).toEqual(diagnosisOf().headline);
+    expect(diagnosis.verdict).toEqual(diagnosisOf().verdict);
   });
 
   test("omits planned outages, and appears only in an affected node's explanation", () => {
