@@ -93,7 +93,7 @@ export async function runsWithoutCrls(link: NodeLink): Promise<boolean> {
   return pendingRestart?.settings.includes('ETCD_CLIENT_CRL_FILE') === true;
 }
 
-function lacksAny(lists: Revocations | null, revoked: Revocations): boolean {
+export function lacksAny(lists: Revocations | null, revoked: Revocations): boolean {
   return (['etcd', 'peer'] as const).some((name) => {
     const present = new Set(lists?.[name]);
     return revoked[name].some((serial) => !present.has(serial));

@@ -9,10 +9,12 @@ import {
   type MemberSpec,
   type NodeObservation,
   type PendingRestart,
+  type Revocations,
 } from '@etcd-agent/protocol';
 import type { Failure, FailureDetails } from '../../base/failure.js';
 import { readAdoptedPki } from '../../store/ca/adopted.js';
 import type { CertificateRow } from '../../store/ca/ledger/certificate-row.js';
+import { readLedger } from '../../store/ca/ledger/ledger.js';
 import { DamagedStateFailure } from '../../store/state/damaged-file.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { connectToAgents, type FailedAgent } from '../agents/query-agents.js';
@@ -22,6 +24,7 @@ import type { NodeLink } from '../link/dial-node.js';
 import { OutdatedCaFailure } from '../link/missed-rotation.js';
 import { queryOutages, recentOutagesMs } from '../outages/read-outages.js';
 import type { Cluster } from '../record/open-cluster.js';
+import { lacksAny } from '../revocation/revocation.js';
 import { queryAgentUploads } from './backups/gather-uploads.js';
 import { queryLatency } from './latency.js';
 import { markAdoptedCertificate, queryCaKeyFiles } from './security/adopted-certificates.js';
@@ -83,6 +86,7 @@ export async function viewAgents(
 ): Promise<AgentsView> {
   const generation = record?.generation ?? 0;
   const { state, nodeAddresses } = cluster;
+  const { revoked } = await readLedger(state);
   const { links, failures } = connections ?? (await connectToAgents(cluster, nodeAddresses, true, 'once'));
   const adopted = await readAdoptedPki(state);
   const specs: MemberSpec[] = [];
@@ -92,7 +96,7 @@ export async function viewAgents(
       try {
         const spec = link.hello.generation === generation ? null : (await link.call('spec.get', {})).spec;
         if (spec !== null) specs.push(spec);
-        return await queryAgent(link, cluster, adopted !== undefined);
+        return await queryAgent(link, cluster, adopted !== undefined, revoked);
       } catch (error) {
         const { nodeAddress } = link;
         const healing = error instanceof Fault ? await optional(link.call('heal.status', {})) : undefined;
@@ -154,7 +158,12 @@ function failureKind(failure: Failure): AgentFailure['kind'] {
 }
 
 /** Only the observation is required. Any other response is undefined if the call fails or the agent is too old for it. */
-function queryAgent(link: NodeLink, { topology, session }: Cluster, isAdopted: boolean) {
+function queryAgent(
+  link: NodeLink,
+  { topology, session }: Cluster,
+  isAdopted: boolean,
+  revoked: Revocations,
+) {
   const { snapshots, webhook } = topology;
   const readRejected = () => optional(link.call('clients.rejected', {}));
   return awaitFields({
@@ -173,7 +182,16 @@ function queryAgent(link: NodeLink, { topology, session }: Cluster, isAdopted: b
     log: snapshots?.continuous ? optional(link.call('peer.archive', {})) : undefined,
     diskBudget: optional(link.call('disk.budget', {})),
     caKeyFiles: isAdopted ? queryCaKeyFiles(link) : undefined,
+    lacksRevocations: optional(lacksRevocations(link, revoked)),
   });
+}
+
+/** A revocation does not change the spec, so the generation does not reveal that a node has missed one. */
+async function lacksRevocations(link: NodeLink, revoked: Revocations): Promise<boolean> {
+  // An unconfigured node receives the lists with its spec.
+  if (revoked.etcd.length + revoked.peer.length === 0 || link.hello.generation === 0) return false;
+  const { lists } = await link.call('pki.revocations', {});
+  return lacksAny(lists, revoked);
 }
 
 function optional<T>(response: Promise<T>): Promise<T | undefined> {
