@@ -3,8 +3,7 @@ import { chmodSync, existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { expectExit } from '../support/expectations.js';
-import { interruptAt } from '../support/interruption.js';
-import { programPaths } from '../support/programs.js';
+import { programPaths, startProgram } from '../support/programs.js';
 import { hasRelease, releasedPrograms } from '../support/releases.js';
 import { clusterForTest, type TestCluster } from '../support/test-cluster.js';
 import { waitFor } from '../support/wait.js';
@@ -163,14 +162,17 @@ describe.runIf(canMount && needs('s3'))('an SMB share', { timeout: 600_000 }, ()
   });
 });
 
-test.runIf(canMount && hasRelease('1c4d302b'))(
-  'a restore that 0.3.0 began on a share is resumed and undone',
+test.runIf(canMount && hasRelease('1c4d302b')).for([
+  { action: 'resumed and undone', phase: 'Pause the agents' },
+  { action: 'undone', phase: 'Restore the snapshot on every node' },
+])(
+  'a restore that 0.3.0 began on a share is $action',
   { timeout: 400_000 },
-  async (context) => {
+  async ({ action, phase }, context) => {
     cluster = await clusterForTest(context, { nodes: 2, version: '3.5.30' });
     const share = await BackupMount.create('smb');
     onTestFinished(() => share.close());
-    const { agent } = await releasedPrograms('1c4d302b');
+    const { agent, coordinator } = await releasedPrograms('1c4d302b');
     for (const node of cluster.nodes) node.agentProgram = agent;
     share.attach(cluster);
     cluster.writeTopology(
@@ -182,15 +184,23 @@ test.runIf(canMount && hasRelease('1c4d302b'))(
     await putKey(cluster, '/key', 'saved');
     await run(0, 'snapshot', 'save', saved);
     await putKey(cluster, '/key', 'later');
-    await interruptAt(cluster, ['restore', saved, ...confirmed], 'Pause the agents', 'SIGKILL');
+    const running = startProgram(coordinator, ['--state', cluster.stateDir, 'restore', saved, ...confirmed]);
+    running.onLine((line) => {
+      if (line.trimStart().startsWith(phase)) running.kill('SIGKILL');
+    });
+    const interrupted = await running.ended;
+    expect(interrupted.signal, interrupted.stderr).toBe('SIGKILL');
     expect(share.shell('ls "$1"')).toContain('received-');
 
     await Promise.all(cluster.nodes.map((node) => node.terminateAgent()));
     for (const node of cluster.nodes) node.agentProgram = programPaths.agent;
     share.enter(cluster);
     await cluster.startAgents();
-    await run(0, 'restore', '--resume');
-    expect(await valuesWithPrefix(cluster, '/key')).toEqual(['saved']);
+    expect(await run(6, 'restore', saved, '--dry-run')).toContain('a restore has not finished');
+    if (action !== 'undone') {
+      await run(0, 'restore', '--resume');
+      expect(await valuesWithPrefix(cluster, '/key')).toEqual(['saved']);
+    }
     await expectRestored('later', 'restore', 'undo');
   },
 );
