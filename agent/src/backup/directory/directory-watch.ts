@@ -55,6 +55,11 @@ export class SnapshotDirectoryWatch {
     return resolve(this.spec?.snapshots?.dir ?? this.host.paths.snapshotsDir);
   }
 
+  /** According to the latest probe. */
+  get isWritable(): boolean {
+    return this.writeProblem === undefined;
+  }
+
   start(): void {
     const { clock, log } = this.host;
     const onError = (error: unknown) => log.warn({ err: error }, 'cannot check the snapshot directory');

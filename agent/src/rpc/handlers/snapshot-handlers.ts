@@ -36,8 +36,8 @@ export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
       schedule: await schedule.view(),
     };
   },
-  async 'snapshot.available'(_params, { snapshots, schedule }) {
-    const capacity = await snapshots.work.capacity();
+  async 'snapshot.available'(_params, { snapshots, schedule, snapshotDirectory }) {
+    const capacity = await snapshots.work.capacity(snapshotDirectory);
     try {
       return {
         ...capacity,

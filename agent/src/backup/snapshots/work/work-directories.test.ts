@@ -86,12 +86,13 @@ test('a disk that rejects writes is passed over', async () => {
 });
 
 test('a large share that rejects writes does not count as space for working files', async () => {
-  const { node, dirs, free, snapshots } = setUp();
+  const { dirs, free, snapshots } = setUp();
   Object.assign(free, { share: 9_000, state: 300, data: 0 });
-  expect(await snapshots.work.capacity()).toMatchObject({ directory: dirs.share });
-  node.files.writeAtomic = (path) =>
-    Promise.reject(new platform.FileError('write', path, 'EROFS', 'read-only'));
-  expect(await snapshots.work.capacity()).toEqual({ directory: dirs.state, freeBytes: 44 * 1024 ** 2 });
+  expect(await snapshots.work.capacity({ isWritable: true })).toMatchObject({ directory: dirs.share });
+  expect(await snapshots.work.capacity({ isWritable: false })).toEqual({
+    directory: dirs.state,
+    freeBytes: 44 * 1024 ** 2,
+  });
 });
 
 describe('a 2 GiB snapshot on a share, with no local space for a copy of it', () => {

@@ -14,7 +14,6 @@ import {
 import { etcdReserveBytes, Fault, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { explainInaccessible } from '../../../host/inaccessible-path.js';
-import { Mutex } from '../../../host/mutex.js';
 import { prepareDataDir } from '../../../member/data/data-dir.js';
 import { compareFileSystems, deviceOf, fileBytes } from '../../../member/data/file-systems.js';
 import { databasePath } from '../../../member/data/read-database.js';
@@ -48,8 +47,6 @@ export class WorkDirectories {
   private readonly blocked = new Set<string>();
   /** Whether each data directory has working files. The others are not searched, because their disk may have stalled. */
   private readonly usedDataDirs = new Map<string, boolean>();
-  /** A query for the capacity can run alongside a task, and both use the same probe file. */
-  private readonly preparing = new Mutex();
 
   constructor(
     private readonly host: AgentHost,
@@ -94,13 +91,15 @@ export class WorkDirectories {
     }
   }
 
-  /** Returns the directory with the most space for working files. Skips a snapshot directory that rejects writes. */
-  async capacity(): Promise<{ directory: string; freeBytes: number }> {
-    for (const disk of (await this.inspect()).disks.sort((a, b) => usableBytes(b) - usableBytes(a))) {
-      if (disk.kind === 'state' || disk.kind === 'data' || (await this.isWritable(disk)))
-        return { directory: disk.directory, freeBytes: usableBytes(disk) };
-    }
-    return { directory: this.host.paths.stateDir, freeBytes: 0 };
+  /** Returns the directory with the most space for working files. It writes nothing, because a share may hang. */
+  async capacity(backups: {
+    readonly isWritable: boolean;
+  }): Promise<{ directory: string; freeBytes: number }> {
+    const [largest] = (await this.inspect()).disks
+      .filter(({ kind }) => kind === 'state' || kind === 'data' || backups.isWritable)
+      .sort((a, b) => usableBytes(b) - usableBytes(a));
+    if (largest === undefined) return { directory: this.host.paths.stateDir, freeBytes: 0 };
+    return { directory: largest.directory, freeBytes: usableBytes(largest) };
   }
 
   /** Returns the stores that may have files, other than the snapshot directory. */
@@ -125,7 +124,7 @@ export class WorkDirectories {
       const disk = chooseWorkDisk(candidates.disks, request);
       if (disk === undefined) throw noDiskFault(candidates, request);
       try {
-        await this.preparing.run(() => this.prepare(disk));
+        await this.prepare(disk);
         this.latest = disk.store;
         return disk;
       } catch (error) {
@@ -201,16 +200,6 @@ export class WorkDirectories {
       bytes: await fileBytes(files, databasePath(etcd.dataDir)),
       isMounted: (await compareFileSystems(this.host, etcd, (await heal.read()).fileSystem)) === 'same',
     };
-  }
-
-  private async isWritable(disk: Candidate): Promise<boolean> {
-    try {
-      await this.preparing.run(() => this.prepare(disk));
-      return true;
-    } catch (error) {
-      if (error instanceof FileError || error instanceof Fault) return false;
-      throw error;
-    }
   }
 
   private async prepare({ kind, directory, store }: Candidate): Promise<void> {
