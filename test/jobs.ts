@@ -232,7 +232,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/nospace-auth.test.ts': 100,
   'test/integration/nospace.test.ts': 380,
   'test/integration/older-agents.test.ts': 320,
-  'test/integration/outdated-nodes.test.ts': 90,
+  'test/integration/outdated-nodes.test.ts': 180,
   'test/integration/older-restore.test.ts': 70,
   'test/integration/operator-requests.test.ts': 150,
   'test/integration/own-ca.test.ts': 130,

@@ -46,10 +46,10 @@ function applyDirectory(code: number, directory: string, continuous = true) {
 }
 
 async function loseQuorum() {
-  const lost = cluster.nodes.slice(1);
-  await Promise.all(lost.map((node) => node.terminateAgent()));
-  for (const node of lost) await wipeDataDir(node, 'killed');
-  await Promise.all(lost.map((node) => node.startAgent()));
+  // These agents share a kernel, in which one's lookup on a hung mount waits uninterruptibly behind another's.
+  await Promise.all(cluster.nodes.map((node) => node.terminateAgent('SIGTERM')));
+  for (const node of cluster.nodes.slice(1)) await wipeDataDir(node, 'killed');
+  await cluster.startAgents();
   const isLost = async () => (await cluster.coordinator(['recover', '--dry-run'])).code === 0;
   await waitFor('the loss of quorum', isLost, waitMs, 1_000);
 }
