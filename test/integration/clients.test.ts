@@ -1,8 +1,10 @@
-/** Application client certificates, their revocation, and etcd authentication. */
+/** Application client certificates, their revocation, etcd authentication, and the reports on rejected clients. */
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { createCsr, generateKey, readCertificate } from '@etcd-agent/pki';
+import type { Problem } from '@etcd-agent/protocol';
 import { beforeAll, expect, test } from 'vitest';
 import {
   describeOutcome,
@@ -15,11 +17,12 @@ import {
   waitFor,
 } from '../support/index.js';
 import {
+  acceptsTls,
   type ClientTlsFiles,
   issueClientCertificate,
   probeReadAccess,
 } from '../worlds/loopback/client-access.js';
-import { etcdctl } from '../worlds/loopback/etcd-access.js';
+import { etcdCredentials, etcdctl } from '../worlds/loopback/etcd-access.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
@@ -33,6 +36,51 @@ beforeAll(async () => {
 const client = (name: string, ...flags: string[]) => issueClientCertificate(world.cluster, name, ...flags);
 const reads = (files: ClientTlsFiles, key?: string) => probeReadAccess(world.cluster, files, key);
 const all = (response: string) => world.nodes.map(() => response);
+
+async function inspect(...args: string[]) {
+  const { stdout } = await world.cluster.must([...args, '-o', 'json']);
+  return JSON.parse(stdout) as { problems: Problem[]; rejectedClients: object[]; refusedRequests: object[] };
+}
+
+/** Opens a TCP connection to the client port, sends `text`, and waits until it is closed. */
+function send({ clientURL }: TestNode, text: string): Promise<unknown> {
+  const { hostname, port } = new URL(clientURL);
+  const socket = connect(Number(port), hostname).end(text).resume();
+  return new Promise((resolve) => socket.on('error', () => socket.destroy()).on('close', resolve));
+}
+
+test('our own probes and TCP health checks are neither rejected clients nor refused requests', async () => {
+  const { cluster, nodes } = world;
+  for (const command of [['status'], ['certs', 'renew'], ['restart', nodes[0]!.name, '--yes']]) {
+    await cluster.must(command);
+    await Promise.all(nodes.flatMap((node) => [1, 2, 3, 4].map(() => send(node, ''))));
+    expect((await inspect('status')).rejectedClients, command.join(' ')).toEqual([]);
+  }
+  for (const { name } of nodes) expect((await inspect('explain', name)).refusedRequests).toEqual([]);
+});
+
+test('status names rejected clients during a flood, stays healthy, and prints a fix that works', async () => {
+  const { cluster, nodes } = world;
+  const [node, flooded] = nodes as [TestNode, TestNode];
+  const { ca } = await etcdCredentials(cluster);
+  for (let attempt = 0; attempt < 3; attempt++)
+    expect(await acceptsTls(node.clientURL, { ca, cert: '', key: '' })).toBe(false);
+  const flood = async (count: number) => {
+    for (let sent = 0; sent < count; sent++) await send(flooded, 'GET /health HTTP/1.1\r\n\r\n');
+  };
+  await Promise.all([1, 2, 3, 4].map(() => flood(500)));
+  const [status] = await Promise.all([inspect('status'), flood(2_000)]);
+  expect(status).toMatchObject({ verdict: 'serving' });
+  const notes = status.problems.filter(({ id }) => id === 'clientsRejected');
+  expect(notes).toMatchObject([{ severity: 'note', nodes: [node.name, flooded.name] }]);
+  expect(notes[0]!.detail?.split('\n')).toEqual([
+    expect.stringMatching(/^a client at 127\S+ does not use TLS \(\d{3,} times, last \d+s ago\)$/),
+    expect.stringMatching(/^a client at 127\S+ sends no certificate \(3 times, /),
+  ]);
+  const name = notes[0]!.alternatives[0]!.command!.split(' certs client ')[1]!;
+  expect(await reads(await client(name))).toEqual(all('ok'));
+  await cluster.must(['certs', 'revoke', name, '--yes']);
+});
 
 test('a client certificate, with a generated key or from a CSR, is accepted until it is revoked', async () => {
   const { cluster, nodes } = world;
@@ -123,6 +171,9 @@ test('auth enable requires a user for every client, and a wiped member rejoins w
   await query('user', 'grant-role', 'app', 'app');
   expectExit(await cluster.coordinator(['auth', 'enable', '--yes']), 0);
   expect([await reads(app), await reads(app, 'others/x')]).toEqual([all('ok'), all('denied')]);
+  const denied = { method: 'Range', code: 'PermissionDenied', count: 1 };
+  expect((await inspect('explain', other.name)).refusedRequests).toMatchObject([denied]);
+  expect((await cluster.must(['explain', other.name])).stdout).toContain('1 Range (PermissionDenied)');
   const id = await world.memberId(node);
   await world.round(() => wipeDataDir(node, 'killed'), { repaired: [node] });
   world.expectRepaired(node, 'rejoinDataGone', id);

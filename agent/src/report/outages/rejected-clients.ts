@@ -11,14 +11,15 @@ const logBytesMax = 512 * 1024;
 const timeoutMs = 1_000;
 
 export async function readRejectedClients(
-  { services, files, clock }: AgentHost,
-  healer: Healer,
+  { services, files, clock }: Pick<AgentHost, 'services' | 'files' | 'clock'>,
+  healer: Pick<Healer, 'lastAssessment'>,
 ): Promise<RejectedClient[]> {
   const assessment = healer.lastAssessment();
   if (assessment === undefined) return [];
   // An earlier process may have had other certificates, and an adoption probes it without one.
   const { wallMs, service } = assessment.observed;
-  const sinceMs = Math.max(clock.now().getTime() - rejectionsPeriodMs, wallMs - service.upMs);
+  const nowMs = clock.now().getTime();
+  const sinceMs = Math.max(nowMs - rejectionsPeriodMs, wallMs - service.upMs);
   const { name, logFile } = services.describe();
   const read =
     logFile === undefined
@@ -30,5 +31,8 @@ export async function readRejectedClients(
   const lines = await Promise.race([read.catch(() => []), setTimeout(timeoutMs, [], { ref: false })]);
   return rejectedConnections(lines, sinceMs)
     .slice(0, rejectedClientsMax)
-    .map(({ address, reason, count }) => ({ address, reason, count }));
+    .map(({ lastMs, ...client }) => ({
+      ...client,
+      ...(lastMs !== undefined && { ageMs: Math.max(0, nowMs - lastMs) }),
+    }));
 }

@@ -20,15 +20,20 @@ const meanings: ReadonlyMap<string, string> = new Map([
   ['OutOfRange', 'the revision has been compacted or does not exist yet'],
 ]);
 
-/** Returns nothing if the member does not respond within a second. */
+/** Returns nothing if the member does not respond. */
 export async function readRefusedRequests(
   endpoint: string,
   credentials: AdminCredentials,
 ): Promise<RefusedRequests[]> {
-  const limits = { ...metricsLimits, msMax: 1_000 };
-  const metrics = await etcdNetwork.getText(`${endpoint}/metrics`, credentials, limits).catch(() => '');
+  return parseRefusedRequests(
+    await etcdNetwork.getText(`${endpoint}/metrics`, credentials, metricsLimits).catch(() => ''),
+  );
+}
+
+/** Omits the Maintenance and Cluster services. The agents call them, and a hash of a compacted revision is routine. */
+export function parseRefusedRequests(metrics: string): RefusedRequests[] {
   const series = metrics.matchAll(
-    /^grpc_server_handled_total\{grpc_code="(\w+)",grpc_method="(\w+)".*\} ([1-9]\S*)$/gm,
+    /^grpc_server_handled_total\{grpc_code="(\w+)",grpc_method="(\w+)",grpc_service="(?!etcdserverpb\.(?:Maintenance|Cluster)").*\} ([1-9]\S*)$/gm,
   );
   return [...series].flatMap(([, code = '', method = '', count]) => {
     const meaning = meanings.get(code);

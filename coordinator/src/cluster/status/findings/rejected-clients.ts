@@ -10,77 +10,47 @@ import {
   rejectionsPeriodMs,
   taskAction,
 } from '@etcd-agent/protocol';
+import { ageText } from '../../../base/durations.js';
 import type { ClusterSummary } from '../cluster-summary.js';
 import { coordinatorAction } from './actions.js';
 import type { ClusterProblem } from './problem-ids.js';
 
-/** One failed command retries about this often. */
+/** For each address and member. Fewer are a stray connection, such as a browser's. */
 const rejectionsMin = 3;
 const addressesMax = 3;
 
-const newCertificate = (): Action =>
-  coordinatorAction('certs client NAME', 'then give the client the new files');
-
-const rejections: Readonly<Record<RejectionReason, readonly [text: string, fix: () => Action]>> = {
+/** Without a task, the fix is a new certificate. */
+const reasons: Readonly<Record<RejectionReason, readonly [text: string, task?: string]>> = {
   plaintext: [
     'does not use TLS',
-    () => taskAction([], "change its endpoints to https://, and give it etcd's CA and a client certificate"),
+    "change its endpoints to https://, and give it etcd's CA and a client certificate",
   ],
-  noCertificate: [
-    'sends no certificate',
-    () =>
-      taskAction(
-        [],
-        "configure a client certificate and key from this cluster's CA; a client withholds one from another CA",
-      ),
-  ],
-  unknownCa: ['has a certificate from another CA', newCertificate],
-  expired: ['has a certificate that has expired or is not yet valid', newCertificate],
-  revoked: [
-    'has a revoked certificate',
-    () => taskAction([], 'stop it, or issue a new certificate if it should have access'),
-  ],
-  wrongUsage: ['has a certificate that is not for clients', newCertificate],
+  noCertificate: ['sends no certificate'],
+  unknownCa: ['has a certificate from another CA'],
+  expired: ['has a certificate that has expired or is not yet valid'],
+  revoked: ['has a revoked certificate', 'stop it, or issue a new certificate if it should have access'],
+  wrongUsage: ['has a certificate that is not for clients'],
   serverNotTrusted: [
     "does not trust etcd's certificate",
-    () =>
-      taskAction(
-        [],
-        "give it etcd's current CA, and an endpoint whose name or address is in the member's certificate",
-      ),
+    "give it etcd's current CA, and an endpoint whose name or address is in the member's certificate",
   ],
-  tlsVersion: [
-    'shares no TLS version or cipher suite with etcd',
-    () => taskAction([], 'update its TLS library or settings'),
-  ],
+  tlsVersion: ['shares no TLS version or cipher suite with etcd', 'update its TLS library or settings'],
 };
-
-/** The rejections of each member that recur. During a TLS failure, they include the coordinator and the peers. */
-export function rejectedClients({
-  reports,
-  trust,
-}: ClusterSummary): (RejectedClient & { readonly node: string })[] {
-  if (trust.tlsFailures.length > 0) return [];
-  return reports
-    .flatMap(({ node, rejected }) => rejected?.clients.map((client) => ({ node, ...client })) ?? [])
-    .filter(({ count }) => count >= rejectionsMin);
-}
 
 export function findRejectedClients(summary: ClusterSummary): ClusterProblem[] {
   const clients = rejectedClients(summary);
-  const groups = Object.entries(rejections).flatMap(([reason, [text, fix]]) => {
+  const groups = Object.entries(reasons).flatMap(([reason, [text, task]]) => {
     const matching = clients.filter((client) => client.reason === reason);
-    const addresses = [...new Set(matching.map(({ address }) => address))];
-    const more = addresses.length > addressesMax ? ` and ${addresses.length - addressesMax} more` : '';
-    const count = matching.reduce((sum, client) => sum + client.count, 0);
-    const line = `a client at ${addresses.slice(0, addressesMax).join(', ')}${more} ${text} (${count} times)`;
-    return count === 0 ? [] : { line, action: conditional(`for the client that ${text}`, fix()) };
+    const [worst] = matching;
+    if (worst === undefined) return [];
+    const fix = task === undefined ? issueCertificate(worst, summary) : taskAction([], task);
+    return { line: evidenceOf(matching, text), action: conditional(`for the client that ${text}`, fix) };
   });
   const [first, ...others] = groups.map(({ action }) => action);
   if (first === undefined) return [];
   return [
     problemOf('clientsRejected', {
-      nodes: [...new Set(clients.map(({ node }) => node))],
+      nodes: [...new Set(clients.map(({ node }) => node))].sort(),
       severity: 'note',
       cause: `TLS connections failed repeatedly in the last ${formatDuration(rejectionsPeriodMs)}`,
       consequence: 'These clients may report only a timeout',
@@ -88,4 +58,40 @@ export function findRejectedClients(summary: ClusterSummary): ClusterProblem[] {
       actions: [first, ...others],
     }),
   ];
+}
+
+/** The rejections that recur, most frequent first. None during a TLS failure, when they include our own connections. */
+export function rejectedClients({
+  reports,
+  trust,
+}: ClusterSummary): (RejectedClient & { readonly node: string })[] {
+  if (trust.tlsFailures.length > 0) return [];
+  return reports
+    .flatMap(({ node, rejected }) => rejected?.clients.map((client) => ({ node, ...client })) ?? [])
+    .filter(({ count }) => count >= rejectionsMin)
+    .sort((a, b) => b.count - a.count);
+}
+
+/** The note outlasts the fix, so only the age of the last rejection shows that the fix has worked. */
+function evidenceOf(clients: readonly RejectedClient[], text: string): string {
+  const addresses = [...new Set(clients.map(({ address }) => address))];
+  const more = addresses.length > addressesMax ? ` and ${addresses.length - addressesMax} more` : '';
+  const count = clients.reduce((sum, client) => sum + client.count, 0);
+  const ages = clients.flatMap(({ ageMs }) => ageMs ?? []);
+  const last = ages.length === 0 ? '' : `, last ${ageText(Math.min(...ages))} ago`;
+  return `a client at ${addresses.slice(0, addressesMax).join(', ')}${more} ${text} (${count} times${last})`;
+}
+
+/** etcd does not log which certificate it rejected, so the name comes from our own records or from the address. */
+function issueCertificate({ address, reason }: RejectedClient, { certificates }: ClusterSummary): Action {
+  const standing = reason === 'expired' ? 'expired' : 'untrusted';
+  const known = certificates.find(
+    (each) => each.standing === standing && each.renewedBy.startsWith('certs client '),
+  );
+  if (known !== undefined) return coordinatorAction(known.renewedBy, 'then deploy the new files');
+  const name = ['client', ...(address.match(/[\da-f]+/g) ?? [])].join('-');
+  return coordinatorAction(
+    `certs client ${name}`,
+    "or the application's name; add --for patroni for Patroni; then deploy the files",
+  );
 }

@@ -62,6 +62,8 @@ export const rejectedClientSchema = z.object({
   address: z.string().max(100),
   reason: z.string().max(40),
   count: z.int().min(1),
+  /** The age of the last rejection. Absent if the log has no timestamps. */
+  ageMs: z.number().min(0).exactOptional(),
 });
 export type RejectedClient = z.infer<typeof rejectedClientSchema>;
 
