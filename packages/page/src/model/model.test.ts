@@ -36,6 +36,7 @@ describe('the outage strip', () => {
       'warn 65',
       'bad 100',
     ]);
+    expect(marks.at(-1)?.title).toContain('the cluster did not serve');
     expect(summary).toBe('2 unplanned outages');
     expect(outageStripOf(healthy)).toEqual({ marks: [], summary: 'No unplanned outage recorded' });
   });
