@@ -64,6 +64,7 @@ export {
   ActivityTracker,
   type ProcessActivity,
   processActivity,
+  processUsage,
   StallWatchdog,
 } from './host/process-progress.js';
 export { type DnsResolution, resolveName } from './host/resolve-name.js';
@@ -82,7 +83,7 @@ export {
 export { journalPrefix } from './log/journal-priority.js';
 export { createLogger, type Logger, silentLogger } from './log/logger.js';
 export { redactForSharing } from './log/redaction.js';
-export { blockedThreads, completedWrites, findTaskInDiskWait, writeCalls } from './process/disk-wait.js';
+export { blockedThreads, completedWrites, findTaskInDiskWait } from './process/disk-wait.js';
 export {
   acquireLock,
   DamagedLockError,

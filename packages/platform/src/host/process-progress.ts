@@ -20,15 +20,18 @@ const sampleMsMin = 1_000;
 
 /** Returns undefined if the process has exited or /proc hides it. */
 export async function processActivity(pid: number): Promise<ProcessActivity | undefined> {
+  const usage = processUsage(pid);
+  return usage && { ...usage, cpuMs: usage.cpuMs + ((await cpuWaitMs(pid)) ?? 0) };
+}
+
+/** Like `processActivity`, but without the waits for a CPU. It reads one file, which needs no privilege. */
+export function processUsage(pid: number): ProcessActivity | undefined {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     // The slice starts at field 3 of proc_pid_stat(5).
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     const field = (number: number): number => Number(fields[number - 3]);
-    return {
-      cpuMs: (field(14) + field(15)) * tickMs + ((await cpuWaitMs(pid)) ?? 0),
-      majorFaults: field(12),
-    };
+    return { cpuMs: (field(14) + field(15)) * tickMs, majorFaults: field(12) };
   } catch {
     return undefined;
   }

@@ -60,11 +60,6 @@ export function completedWrites(device: string): number | undefined {
   return count === undefined ? undefined : Number(count);
 }
 
-/** Counts a process's write calls, including those to sockets. Returns NaN if the count cannot be read. */
-export function writeCalls(pid: number): number {
-  return Number(/^syscw: (\d+)/m.exec(text(`/proc/${pid}/io`))?.[1]);
-}
-
 function systemCallPath(task: string): string | undefined {
   const [, firstArgument] = text(join(task, 'syscall')).split(' ');
   try {
