@@ -2,6 +2,8 @@
  * Records one event for each outage and election that the healing loop's polls reveal. The coordinator merges the events
  * of all agents. No healing rule depends on them.
  */
+import { uptime } from 'node:os';
+import { processIdentity } from '@etcd-agent/platform';
 import {
   type OutageReport,
   outageLengthText,
@@ -21,7 +23,7 @@ import { StateFile } from '../../host/state/state-file.js';
 import { ownSample, type Probe, peerProbes } from './plan/outage-sample.js';
 import { type Interval, OwnOutages } from './plan/own-outages.js';
 import { PeerOutages } from './plan/peer-outages.js';
-import { type OutageMemory, outageMemorySchema, resumeOutage } from './plan/resume-outage.js';
+import { type Boot, type OutageMemory, outageMemorySchema, resumeOutage } from './plan/resume-outage.js';
 import { StallSampler, stallSampleMs } from './stall-sampler.js';
 
 /** The agent's first requests can time out while it loads its client and connects. */
@@ -48,18 +50,18 @@ export class OutageRecorder {
     private readonly host: AgentHost,
     private readonly healer: Healer,
     private readonly file: StateFile<OutageMemory>,
-    private readonly bootId: string,
+    private readonly boot: Boot,
     private readonly memory: OutageMemory | undefined,
   ) {}
 
   static async start(host: AgentHost, healer: Healer): Promise<OutageRecorder> {
-    const { files, paths, machine, clock, log } = host;
+    const { files, paths, clock, log } = host;
     const file = new StateFile(files, paths.outages, {
       schema: outageMemorySchema,
       onDamage: 'absent',
       onReadError: 'absent',
     });
-    const recorder = new OutageRecorder(host, healer, file, await machine.bootId(), await file.read());
+    const recorder = new OutageRecorder(host, healer, file, await readBoot(host), await file.read());
     recorder.loop.start(clock, {
       iterate: async () => recorder.sampleStalls(),
       delayMs: () => stallSampleMs,
@@ -130,14 +132,14 @@ export class OutageRecorder {
   }
 
   private resume({ localNode: { node: member }, service }: ObservedState, { fromMs }: Probe): OwnOutages {
-    const { memory, bootId, wallOffsetMs } = this;
+    const { memory, boot, wallOffsetMs } = this;
     if (memory?.servedMs === undefined) return new OwnOutages(member, undefined);
     const savedMs = Date.parse(this.healer.served.last()?.at ?? '') || 0;
     const servedMs = Math.max(savedMs, memory.servedMs);
     const others = memory.open.filter((each) => each.member !== member);
     this.peers = new PeerOutages(others.map((each) => shiftOutage(each, -wallOffsetMs)));
     const etcdStartMs = fromMs + wallOffsetMs - service.upMs;
-    const inherited = resumeOutage(memory, { member, bootId, servedMs, etcdStartMs });
+    const inherited = resumeOutage(memory, { member, boot, servedMs, etcdStartMs });
     return new OwnOutages(
       member,
       Math.min(servedMs - wallOffsetMs, fromMs),
@@ -214,7 +216,7 @@ export class OutageRecorder {
     if (outages === this.savedOutages) return;
     this.savedOutages = outages;
     this.saving = this.saving
-      .then(() => this.file.save({ bootId: this.bootId, servedMs, stop, open }))
+      .then(() => this.file.save({ bootId: this.boot.id, servedMs, stop, open }))
       .catch((error: unknown) => this.host.log.debug({ err: error }, 'cannot save the current outages'));
   }
 
@@ -222,6 +224,16 @@ export class OutageRecorder {
   private get wallOffsetMs(): number {
     return this.host.clock.now().getTime() - this.healer.nowMs;
   }
+}
+
+/** A container can boot again under the same kernel, so PID 1 is part of the identity. A clock tick is 10 ms. */
+async function readBoot({ machine, clock }: AgentHost): Promise<Boot> {
+  const init = await processIdentity(1);
+  const ticks = init.kind === 'running' ? init.identity.startTicks : 0;
+  return {
+    id: `${await machine.bootId()} ${ticks}`,
+    atMs: clock.now().getTime() - uptime() * 1_000 + ticks * 10,
+  };
 }
 
 function messageOf(interval: Interval): string {

@@ -107,10 +107,10 @@ describe('an outage of the local member', () => {
 
 describe('a starting agent', () => {
   const memory: OutageMemory = { bootId: 'old', servedMs: 100_000, open: [] };
-  const start = { member: 'a', bootId: 'new', servedMs: 100_000, etcdStartMs: 400_000 };
+  const start = { member: 'a', boot: { id: 'new', atMs: 370_000 }, servedMs: 100_000, etcdStartMs: 400_000 };
 
   test('inherits no outage from its own restart', () => {
-    expect(resumeOutage(memory, { ...start, bootId: 'old' })).toBeUndefined();
+    expect(resumeOutage(memory, { ...start, boot: { id: 'old', atMs: 0 } })).toBeUndefined();
   });
 
   test('dates a power cut from the last time that the member served', () => {
@@ -124,7 +124,11 @@ describe('a starting agent', () => {
 
   test("attributes a reboot to the coordinator's command", () => {
     const stop = { work: 'coordinator restart' };
-    expect(resumeOutage({ ...memory, stop }, start)).toMatchObject({ cause: 'planned', detail: stop.work });
+    expect(resumeOutage({ ...memory, stop }, start)).toMatchObject({
+      cause: 'planned',
+      detail: stop.work,
+      downMs: 370_000,
+    });
   });
 
   test('keeps the cause of an outage that a reboot ended', () => {

@@ -20,19 +20,24 @@ const savedMsMax = 90_000;
 /** A shutdown stops etcd or the network at most this long before it stops the agent. */
 const shutdownMsMax = 30_000;
 
+export interface Boot {
+  readonly id: string;
+  readonly atMs: number;
+}
+
 interface AgentStart {
   readonly member: string;
-  readonly bootId: string;
+  readonly boot: Boot;
   readonly servedMs: number;
   /** When etcd was started, or the current time if it is not running. */
   readonly etcdStartMs: number;
 }
 
 export function resumeOutage(memory: OutageMemory, start: AgentStart): Interval | undefined {
-  const { member, bootId, etcdStartMs } = start;
+  const { member, boot, etcdStartMs } = start;
   const { stop } = memory;
   const open = memory.open.find((each) => each.member === member);
-  if (memory.bootId === bootId) return open;
+  if (memory.bootId === boot.id) return open;
   const reboot: NamedCause =
     stop?.work === undefined ? { cause: 'reboot', detail: '' } : { cause: 'planned', detail: stop.work };
   if (open !== undefined) {
@@ -44,7 +49,8 @@ export function resumeOutage(memory: OutageMemory, start: AgentStart): Interval 
   }
   // The clock may be behind after a boot.
   const servedMs = Math.min(start.servedMs, etcdStartMs);
+  const bootMs = Math.min(Math.max(boot.atMs, servedMs), etcdStartMs);
   // etcd may have outlived a stopped agent by any time.
-  const downMs = stop === undefined ? Math.min(servedMs + savedMsMax, etcdStartMs) : etcdStartMs;
+  const downMs = stop === undefined ? Math.min(servedMs + savedMsMax, bootMs) : bootMs;
   return { ...reboot, member, basis: 'own', servedMs, downMs, stillDownMs: etcdStartMs };
 }
