@@ -166,7 +166,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/certificates.test.ts': 240,
   'test/integration/cipher-suites.test.ts': 60,
   'test/integration/client-certificates.test.ts': 170,
-  'test/integration/clients.test.ts': 70,
+  'test/integration/clients.test.ts': 120,
   'test/integration/company-ca-faults.test.ts': 90,
   'test/integration/compromised-keys.test.ts': 110,
   'test/integration/consistency-activities.test.ts': 350,

@@ -245,6 +245,7 @@ export class SimHost {
       snapshots: {
         restore: (sha256: string, order: RestoreDataDirRequest) => this.#restore(host, sha256, order),
       },
+      outages: { expect: () => {} },
       preflight: { end: async () => {} },
       onSpec: (spec: MemberSpec) => {
         this.outside.onSpec(spec);
