@@ -47,6 +47,7 @@ async function call(
     host: { store, heal, clock },
     caller: { role: 'coordinator', name: 'coordinator' },
     reconciler: { mutex, healer },
+    outages: { expect() {} },
     preflight: { end: async () => {} },
     onFirstStart() {},
   } as unknown as RpcCallContext;

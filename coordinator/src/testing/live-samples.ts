@@ -7,8 +7,9 @@ import type {
   LiveStatusDocument,
   TimelineEntry,
 } from '../cluster/live/document.js';
+import { outageEntry } from '../cluster/live/timeline.js';
 import type { Outage } from '../cluster/outages/merge-outages.js';
-import { outageEntry, outageRow } from '../cluster/outages/outage-text.js';
+import { outageRow } from '../cluster/outages/outage-text.js';
 
 const nowMs = Date.parse('2026-03-02T09:30:00.000Z');
 const ago = (seconds: number): string => new Date(nowMs - seconds * 1000).toISOString();

@@ -15,7 +15,7 @@ export { compareRevisions } from './client/compare-revisions.js';
 export { cancelDowngrade, connectDowngradeClient, type DowngradeClient } from './client/downgrade-client.js';
 export { connectEtcd } from './client/etcd3-admin.js';
 export { preloadEtcd3 } from './client/etcd3-client.js';
-export { isCertificateReadFailure, isConnectFailure } from './client/etcd3-errors.js';
+export { isCertificateReadFailure, isConnectFailure, isTlsFailure } from './client/etcd3-errors.js';
 export { connectKeyClient } from './client/etcd3-keys.js';
 export { connectForeignEtcd, type ForeignEtcdClient } from './client/foreign-client.js';
 export { hashAtRevision } from './client/hash-at-revision.js';

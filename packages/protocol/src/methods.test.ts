@@ -149,6 +149,7 @@ describe("the agent's RPC methods", () => {
       'heal.resume': 'coordinator',
       'files.rewritten': 'coordinator',
       'events.read': 'coordinator',
+      'outages.expect': 'coordinator',
       'outages.list': 'coordinator',
       'clients.rejected': 'coordinator',
       'member.remove': 'coordinator',

@@ -62,6 +62,7 @@ const snapshotMethods: Models = {
   'snapshot.check': async () => ({ defect: null }),
   'snapshot.defects': async () => ({ defects: {} }),
   'snapshot.progress': async () => ({ task: null, writtenBytes: 0 }),
+  'outages.expect': async () => ({}),
   'routine.postpone': async () => ({}),
   'snapshot.grant': async () => ({}),
   async 'snapshot.pull'({ sha256 }, host) {

@@ -12,6 +12,7 @@ import {
   outageReportsMax,
   shiftOutage,
 } from '@etcd-agent/protocol';
+import * as z from 'zod';
 import type { HealAssessment } from '../../heal/assessment.js';
 import type { Healer } from '../../heal/healer.js';
 import type { EndpointObservation } from '../../heal/observe/cluster/observe-cluster.js';
@@ -23,15 +24,20 @@ import { StateFile } from '../../host/state/state-file.js';
 import { ownSample, type Probe, peerProbes } from './plan/outage-sample.js';
 import { type Interval, OwnOutages } from './plan/own-outages.js';
 import { PeerOutages } from './plan/peer-outages.js';
-import { type Boot, type OutageMemory, outageMemorySchema, resumeOutage } from './plan/resume-outage.js';
+import { type Boot, type OutageMemory, resumeOutage } from './plan/resume-outage.js';
 import { StallSampler, stallSampleMs } from './stall-sampler.js';
 
 /** The agent's first requests can time out while it loads its client and connects. */
 const warmUpMs = 10_000;
 const transferSteps: readonly HealStep['kind'][] = ['moveLeader', 'handOver', 'transferLeadership'];
 const transferMsMax = 10_000;
-/** These commands postpone maintenance, but interrupt no member. */
-const harmlessCommand = /^coordinator (snapshot|compact|alarm)/;
+
+const outageMemorySchema: z.ZodType<OutageMemory> = z.object({
+  bootId: z.string(),
+  servedMs: z.number().optional(),
+  stop: z.object({ work: z.string().optional() }).optional(),
+  open: z.array(outageReportSchema),
+});
 
 export class OutageRecorder {
   private readonly loop = new Loop();
@@ -78,7 +84,7 @@ export class OutageRecorder {
 
   /** Attributes the stops and elections of the next `forMs` to `what`. */
   expect(what: string, forMs = transferMsMax): void {
-    if (!harmlessCommand.test(what)) this.work = { what, untilMs: this.healer.nowMs + forMs };
+    this.work = { what, untilMs: this.healer.nowMs + forMs };
   }
 
   /** A node that has left the cluster has no outage. */

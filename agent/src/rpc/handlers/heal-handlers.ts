@@ -40,6 +40,7 @@ type HealMethods = Pick<
   | 'files.rewritten'
   | 'events.read'
   | 'outages.list'
+  | 'outages.expect'
   | 'clients.rejected'
   | 'member.remove'
   | 'member.replace'
@@ -136,6 +137,11 @@ export const healHandlers: RpcHandlers<HealMethods, RpcCallContext> = {
   },
 
   'outages.list': async ({ forMs }, { outages }) => ({ reports: outages.list(forMs) }),
+
+  async 'outages.expect'({ what, forMs }, { outages }) {
+    outages.expect(what, forMs);
+    return {};
+  },
 
   'clients.rejected': async (_params, { host, reconciler }) => ({
     clients: await readRejectedClients(host, reconciler.healer),

@@ -91,8 +91,7 @@ export const maintenanceHandlers: RpcHandlers<MaintenanceMethods, RpcCallContext
     return { problems: await etcdOptionProblems(host, path, options) };
   },
 
-  async 'maintenance.hold'({ id, forMs, what }, { outages, reconciler: { healer } }) {
-    outages.expect(what, forMs);
+  async 'maintenance.hold'({ id, forMs, what }, { reconciler: { healer } }) {
     healer.maintenance.block(id, what, forMs);
     if (forMs === 0) healer.wake();
     return { defragmenting: healer.maintenance.isDefragmenting };

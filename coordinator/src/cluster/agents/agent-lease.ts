@@ -2,7 +2,7 @@
  * The leases that a command keeps on the agents: the change announcement, the maintenance hold and the postponement of
  * routine work. A lease expires unless it is renewed, so it ends if the command is killed.
  */
-import { LinkError } from '@etcd-agent/protocol';
+import { ignoreUnknownMethod, LinkError } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../base/context.js';
 import { system } from '../../base/system.js';
 import { operatorName } from '../../store/audit/operator.js';
@@ -138,7 +138,10 @@ export async function withMaintenancePaused<T>(
   const leases = cluster.nodeAddresses.map(
     (nodeAddress) =>
       new AgentLease(cluster, nodeAddress, async (link, lease) => {
-        const { defragmenting } = await link.call('maintenance.hold', { ...lease, what });
+        const [{ defragmenting }] = await Promise.all([
+          link.call('maintenance.hold', { ...lease, what }),
+          interruptsMembers && ignoreUnknownMethod(link.call('outages.expect', { what, forMs: lease.forMs })),
+        ]);
         return defragmenting;
       }),
   );

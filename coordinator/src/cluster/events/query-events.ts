@@ -7,9 +7,9 @@ import { toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { endOf } from '../outages/member-outages.js';
 import { affects, type Outage } from '../outages/merge-outages.js';
-import { outageEvent } from '../outages/outage-text.js';
 import { readOutages, recentOutagesMs } from '../outages/read-outages.js';
 import { type Cluster, clusterLinkCredentials, nodeAddressOf, openCluster } from '../record/open-cluster.js';
+import { outageEvent } from './outage-event.js';
 import {
   type EventFilter,
   mergeEventsByTime,

@@ -69,13 +69,6 @@ export function mergeEventsByTime(events: readonly NodeEvent[]): NodeEvent[] {
   );
 }
 
-/** Smaller clock offsets are mostly measurement error, which would reorder events. */
-const offsetMsMin = 1_000;
-
-export function significantOffsetMs({ offsetMs, uncertainMs }: NodeLink['clock']): number {
-  return Math.abs(offsetMs) - uncertainMs > offsetMsMin ? offsetMs : 0;
-}
-
 /** Such events are shown only after they have been merged with those of the other agents. */
 function isOutageReport({ rule }: Pick<AgentEvent, 'rule'>): boolean {
   return rule === outageReportRule;

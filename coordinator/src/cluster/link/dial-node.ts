@@ -147,6 +147,13 @@ async function openConnection(
   }
 }
 
+/** Smaller clock offsets are mostly measurement error, which would reorder events. */
+const offsetMsMin = 1_000;
+
+export function significantOffsetMs({ offsetMs, uncertainMs }: NodeLink['clock']): number {
+  return Math.abs(offsetMs) - uncertainMs > offsetMsMin ? offsetMs : 0;
+}
+
 /** Calls `agent.hello` and measures the agent's clock offset. */
 export async function callAgentHello(
   agent: RpcClient<AgentMethods>,

@@ -98,6 +98,7 @@ const rules: { readonly [M in keyof AgentMethods]: Rule<M> } = {
   'operation.stage': 'idempotent',
   'operation.start': 'idempotent',
   'operation.useEtcd': 'idempotent',
+  'outages.expect': 'idempotent',
   'outages.list': 'readOnly',
   'peer.archive': 'readOnly',
   'peer.claimTransfer': 'idempotent',

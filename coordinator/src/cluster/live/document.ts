@@ -3,7 +3,8 @@
  * that browser code can use it. Any string can contain text from the cluster and must be displayed as text. Times are
  * ISO 8601 instants on the coordinator's clock, and ages are relative to `observedAt`.
  */
-import type { OutageCause, Problem, Verdict } from '@etcd-agent/protocol';
+import type { Problem, Verdict } from '@etcd-agent/protocol';
+import type { OutageRow } from '../outages/outage-text.js';
 
 export interface LiveStatusDocument {
   /** When this document was sent. Subtract `observedAt` from this, not from the browser's clock, to get the age. */
@@ -53,20 +54,6 @@ export interface LiveCluster {
   readonly timeline: readonly TimelineEntry[];
   /** The last 24 hours, oldest first. */
   readonly outages: readonly OutageRow[];
-}
-
-/** Also part of the JSON of `status` and `explain`. See docs/guides/outages.md. */
-export interface OutageRow {
-  readonly startedAt: string;
-  readonly endedAt: string | null;
-  readonly minMs: number;
-  readonly maxMs: number | null;
-  readonly scope: 'cluster' | 'member' | 'election';
-  readonly members: readonly string[];
-  readonly cause: OutageCause;
-  readonly causeNodes: readonly string[];
-  readonly leader: string | null;
-  readonly text: string;
 }
 
 export interface LiveNode {

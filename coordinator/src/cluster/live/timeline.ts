@@ -2,10 +2,10 @@
 import { linuxFiles } from '@etcd-agent/platform';
 import { type AuditRecord, parseAuditLog } from '../../store/audit/audit-log.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import { readEventsAfter, readNewestEvents, significantOffsetMs } from '../events/read-events.js';
-import type { NodeLink } from '../link/dial-node.js';
+import { readEventsAfter, readNewestEvents } from '../events/read-events.js';
+import { type NodeLink, significantOffsetMs } from '../link/dial-node.js';
 import type { Outage } from '../outages/merge-outages.js';
-import { outageEntry } from '../outages/outage-text.js';
+import { outageEventKind, outageRow, utcText } from '../outages/outage-text.js';
 import type { TimelineEntry } from './document.js';
 import { liveStatusLimits } from './limits.js';
 import {
@@ -105,4 +105,11 @@ function newestFirst<T extends Pick<TimelineEntry, 'id' | 'at'>>(entries: readon
     .filter(({ at }) => !Number.isNaN(Date.parse(at)))
     .sort((a, b) => Date.parse(b.at) - Date.parse(a.at))
     .slice(0, liveStatusLimits.timelineEntriesMax);
+}
+
+export function outageEntry(outage: Outage): TimelineEntry {
+  const { startedAt: at, scope, members: nodes, text } = outageRow(outage);
+  const title = { cluster: 'Cluster outage', member: 'Member outage', election: 'Election' }[scope];
+  const id = `${title} ${nodes.join()} ${utcText(outage.downMs)}`;
+  return { id, at, source: 'agent', nodes, kind: outageEventKind(outage), rule: 'outage', title, text };
 }

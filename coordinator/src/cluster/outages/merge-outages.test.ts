@@ -1,9 +1,10 @@
 import type { OutageCause, OutageReport } from '@etcd-agent/protocol';
 import { describe, expect, test } from 'vitest';
 import { problemsAffecting } from '../../cli/output/explain.js';
+import { outageEvent } from '../events/outage-event.js';
 import { diagnosisOf } from '../status/testing/staged.js';
 import { mergeOutages } from './merge-outages.js';
-import { outageEvent, outageRow } from './outage-text.js';
+import { outageRow } from './outage-text.js';
 
 /** The polls before and after are 3 s away. Without `until`, the outage continues. */
 function down(member: string, cause: OutageCause, from: number, until?: number, change = {}): OutageReport {

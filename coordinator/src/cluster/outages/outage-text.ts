@@ -1,9 +1,21 @@
 /** The words and the JSON fields of an outage. See docs/guides/outages.md. */
 
 import { type OutageCause, outageLengthText } from '@etcd-agent/protocol';
-import type { NodeEvent } from '../events/read-events.js';
-import type { OutageRow, TimelineEntry } from '../live/document.js';
 import type { Outage } from './merge-outages.js';
+
+/** Part of the JSON of `status`, `explain` and the page. */
+export interface OutageRow {
+  readonly startedAt: string;
+  readonly endedAt: string | null;
+  readonly minMs: number;
+  readonly maxMs: number | null;
+  readonly scope: 'cluster' | 'member' | 'election';
+  readonly members: readonly string[];
+  readonly cause: OutageCause;
+  readonly causeNodes: readonly string[];
+  readonly leader: string | null;
+  readonly text: string;
+}
 
 const causeTexts: Readonly<Record<OutageCause, (nodes: string) => string>> = {
   reboot: (nodes) => `${nodes} rebooted or lost power`,
@@ -57,31 +69,7 @@ export function outageRow(outage: Outage): OutageRow {
   };
 }
 
-/** The row belongs to no agent's log, so its sequence number is 0. */
-export function outageEvent(outage: Outage, node = outage.origins[0] ?? ''): NodeEvent {
-  const { startedAt, text, ...fields } = outageRow(outage);
-  const evidence = Object.entries(fields).flatMap(([key, value]) =>
-    value === null ? [] : [[key, typeof value === 'object' ? value.join() : value]],
-  );
-  return {
-    seq: 0,
-    at: startedAt,
-    kind: kindOf(outage),
-    rule: 'outage',
-    message: text,
-    evidence: Object.fromEntries(evidence),
-    node,
-  };
-}
-
-export function outageEntry(outage: Outage): TimelineEntry {
-  const { startedAt: at, scope, members: nodes, text } = outageRow(outage);
-  const title = { cluster: 'Cluster outage', member: 'Member outage', election: 'Election' }[scope];
-  const id = `${title} ${nodes.join()} ${utcText(outage.downMs)}`;
-  return { id, at, source: 'agent', nodes, kind: kindOf(outage), rule: 'outage', title, text };
-}
-
-function kindOf({ scope, cause, backMs }: Outage): 'waiting' | 'done' | 'failed' {
+export function outageEventKind({ scope, cause, backMs }: Outage): 'waiting' | 'done' | 'failed' {
   if (backMs === undefined) return 'waiting';
   return cause === 'planned' || scope === 'election' ? 'done' : 'failed';
 }

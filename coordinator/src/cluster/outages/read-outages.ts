@@ -2,8 +2,7 @@
 
 import { type OutageReport, shiftOutage } from '@etcd-agent/protocol';
 import { connectToAgents } from '../agents/query-agents.js';
-import { significantOffsetMs } from '../events/read-events.js';
-import type { NodeLink } from '../link/dial-node.js';
+import { type NodeLink, significantOffsetMs } from '../link/dial-node.js';
 import type { Cluster } from '../record/open-cluster.js';
 import { mergeOutages, type Outage } from './merge-outages.js';
 

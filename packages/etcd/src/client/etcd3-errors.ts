@@ -37,6 +37,11 @@ export function isConnectFailure(reason: string): boolean {
   return reason === connectTimeout || /^(connect|getaddrinfo) E/.test(reason);
 }
 
+/** Whether the `reason` of an EtcdError says that the TLS handshake failed. */
+export function isTlsFailure(reason: string): boolean {
+  return tlsErrorPattern.test(reason);
+}
+
 /** etcd reads its certificate for each connection, and sends this TLS alert if that fails. */
 export function isCertificateReadFailure(tlsError: string): boolean {
   return tlsError.includes('alert internal error');

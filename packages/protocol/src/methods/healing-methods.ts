@@ -83,6 +83,13 @@ export const healingMethods = defineMethods({
     result: z.object({ reports: z.array(outageReportSchema).max(outageReportsMax) }),
   },
 
+  /** Attributes the stops and elections of the next `forMs` to the command `what`, which interrupts members. */
+  'outages.expect': {
+    roles: ['coordinator'],
+    params: z.strictObject({ what: z.string().min(1).max(300), forMs: z.int().min(0).max(60_000) }),
+    result: z.object({}),
+  },
+
   /** Counts the failed TLS handshakes of the last minutes in etcd's log. Takes at most a second. */
   'clients.rejected': {
     roles: ['coordinator'],

@@ -1,5 +1,5 @@
 /** Reduces a poll of the healing loop to what the outage trackers need. Times are monotonic. */
-import { quorum } from '@etcd-agent/etcd';
+import { isTlsFailure, quorum } from '@etcd-agent/etcd';
 import type {
   ClusterObservation,
   EndpointObservation,
@@ -65,7 +65,7 @@ function probeOf(endpoint: EndpointObservation): Probe {
   const { node, reads, list, permitted, timedOut, why, fromMs = 0, untilMs = 0 } = endpoint;
   const times = { node, fromMs, untilMs };
   if (reads ?? list !== undefined) return { ...times, result: 'served' };
-  const isRejected = permitted === false || /certificate|\balert\b/i.test(why);
+  const isRejected = permitted === false || isTlsFailure(why);
   if (isRejected || untilMs - fromMs > requestMsMax) return { ...times, result: 'unclear' };
   return { ...times, result: timedOut ? 'timedOut' : 'failed' };
 }

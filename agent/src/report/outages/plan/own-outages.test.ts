@@ -93,7 +93,7 @@ describe('an outage of the local member', () => {
     const served = poll(125, 'served');
     expect(after(...timeouts('peerTraffic')).add(served, running)).toMatchObject({ cause: 'peerTraffic' });
     const election = after(poll(105, 'timedOut', 'peerTraffic'));
-    expect(election.add(served, running)).toMatchObject({ cause: 'unknown' });
+    expect(election.add(served, running)).toBeUndefined();
   });
 
   test('is a pause if neither the agent nor etcd ran, although no poll has failed', () => {

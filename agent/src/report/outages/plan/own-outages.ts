@@ -24,7 +24,7 @@ export class OwnOutages {
   private open: Interval | undefined;
   private wasHung = false;
   private readonly signs = new Map<OutageCause, Sign>();
-  private process: { readonly pid: number | undefined; readonly sinceMs: number } | undefined;
+  private run: { readonly pid: number | undefined; readonly sinceMs: number } | undefined;
   private previous: OwnSample | undefined;
 
   /**
@@ -75,7 +75,7 @@ export class OwnOutages {
 
   /** Returns a finished report if etcd seems to have run, in which case the polls remain valid. */
   notePause(bounds: OutageBounds, hasEtcdRun: boolean): Interval | undefined {
-    if (this.open !== undefined || this.process === undefined) return undefined;
+    if (this.open !== undefined || this.run === undefined) return undefined;
     const pause = { ...bounds, member: this.member, cause: 'paused', detail: '' } as const;
     if (hasEtcdRun) return { ...pause, basis: 'agentTimer', backMs: bounds.stillDownMs + 2_000 };
     this.open = { ...pause, basis: 'timer' };
@@ -85,14 +85,14 @@ export class OwnOutages {
   private noteServed(fromMs: number, untilMs: number, facts: ProcessFacts): Interval | undefined {
     // A poll is reported when its last query ends, which can be after a pause or a stall that began later.
     if (this.open !== undefined && untilMs < this.open.stillDownMs) return undefined;
-    const isRestarted = this.process !== undefined && this.process.pid !== facts.pid;
+    const isRestarted = this.run !== undefined && this.run.pid !== facts.pid;
     if (isRestarted && this.open === undefined) {
       const atMs = Math.max(this.servedMs ?? 0, this.exitsOf(facts).at(-1)?.atMs ?? fromMs);
       this.extend(atMs, atMs);
     }
     this.attributeToExit(facts);
     const ended = this.current();
-    if (this.process === undefined || isRestarted) this.process = { pid: facts.pid, sinceMs: untilMs };
+    if (this.run === undefined || isRestarted) this.run = { pid: facts.pid, sinceMs: untilMs };
     this.servedMs = fromMs;
     this.open = undefined;
     this.signs.clear();
@@ -130,7 +130,7 @@ export class OwnOutages {
 
   /** The exits since the process that served last was first observed. */
   private exitsOf({ exits }: ProcessFacts): readonly ServiceExit[] {
-    const sinceMs = this.process?.sinceMs ?? this.servedMs ?? Number.POSITIVE_INFINITY;
+    const sinceMs = this.run?.sinceMs ?? this.servedMs ?? Number.POSITIVE_INFINITY;
     return exits.filter(({ atMs }) => atMs > sinceMs);
   }
 }

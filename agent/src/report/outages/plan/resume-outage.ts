@@ -1,19 +1,17 @@
 /** Decides which outage of the local member a starting agent inherits. Times are on the wall clock. */
 
-import { outageReportSchema } from '@etcd-agent/protocol';
-import { z } from 'zod';
+import type { OutageReport } from '@etcd-agent/protocol';
 import type { NamedCause } from './outage-cause.js';
 import type { Interval } from './own-outages.js';
 
-export const outageMemorySchema = z.object({
-  bootId: z.string(),
+export interface OutageMemory {
+  readonly bootId: string;
   /** When the member had last served at the time of writing. Absent if it never has. */
-  servedMs: z.number().optional(),
+  readonly servedMs?: number | undefined;
   /** Set only by an orderly stop of the agent. `work` is the command that was running. */
-  stop: z.object({ work: z.string().optional() }).optional(),
-  open: z.array(outageReportSchema),
-});
-export type OutageMemory = z.infer<typeof outageMemorySchema>;
+  readonly stop?: { readonly work?: string | undefined } | undefined;
+  readonly open: readonly OutageReport[];
+}
 
 /** A running agent saves the time of a served read at least this often. */
 const savedMsMax = 90_000;

@@ -47,7 +47,7 @@ function findRecentOutages(summary: ClusterSummary): ClusterProblem[] {
 const investigations: Readonly<Partial<Record<OutageCause, string>>> = {
   paused: 'check the hypervisor for a snapshot, a migration or overcommitted CPUs at that time',
   disk: 'check the storage, and any backup or snapshot that ran at that time',
-  defrag: 'find the job that runs etcdctl defrag, and have it run coordinator defrag instead',
+  defrag: "find the job that runs etcdctl defrag, and leave that to the agents' maintenance",
   unreachable: "check the host's power, hypervisor and network at that time",
   cutOff: 'check the network between the hosts at that time',
   peerTraffic: "check the firewall and the network of etcd's peer port at that time",

@@ -1,0 +1,21 @@
+/** Presents a merged outage as a row of `events`. */
+import type { Outage } from '../outages/merge-outages.js';
+import { outageEventKind, outageRow } from '../outages/outage-text.js';
+import type { NodeEvent } from './read-events.js';
+
+/** The row belongs to no agent's log, so its sequence number is 0. */
+export function outageEvent(outage: Outage, node = outage.origins[0] ?? ''): NodeEvent {
+  const { startedAt, text, ...fields } = outageRow(outage);
+  const evidence = Object.entries(fields).flatMap(([key, value]) =>
+    value === null ? [] : [[key, typeof value === 'object' ? value.join() : value]],
+  );
+  return {
+    seq: 0,
+    at: startedAt,
+    kind: outageEventKind(outage),
+    rule: 'outage',
+    message: text,
+    evidence: Object.fromEntries(evidence),
+    node,
+  };
+}
