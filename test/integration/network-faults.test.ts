@@ -2,9 +2,8 @@
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { installLabTools } from '../hosts/lab/lab.js';
 import { describeOutcome } from '../support/programs.js';
-import { waitFor } from '../support/wait.js';
+import { sleep } from '../support/wait.js';
 import { needs } from '../tools/needs.js';
-import { eventLines } from '../worlds/loopback/agent-record.js';
 import { BridgedCluster } from '../worlds/loopback/bridged-cluster.js';
 
 const patiently = { timeout: 120_000, interval: 2_000 };
@@ -88,16 +87,15 @@ describe.runIf(needs('root'))('dropped packets', { timeout: 600_000 }, () => {
   });
 
   test('a flapping link is reported between its outages, and does not block a rolling restart', async () => {
-    const outages = () =>
-      eventLines(world.node('etcd0')).filter((line) => /outage.* etcd2 has lost/.test(line)).length;
+    const isReported = async () => /etcd0 observed \d+ outages/.test(await output('status'));
     // An outage counts only if the agent saw the member in service before it, so a round may add none.
-    while (outages() < 4) {
-      await waitForConnection();
-      const before = outages();
+    for (let round = 0; round < 10 && !(await isReported()); round += 1) {
       await world.drop(`ip saddr ${address('etcd2')}`, `ip daddr ${address('etcd2')}`);
-      await waitFor('an outage event', () => outages() > before, 20_000, 250).catch(() => {});
+      await sleep(15_000);
       await world.drop();
+      await waitForConnection();
     }
+    await eventually('events').toMatch(/(outage +etcd2 did not serve for .*?){4}/s);
     await eventually('status').toMatch(
       /^exited with 3.*3 of 3 voters healthy.*etcd2: [^\n]*\[repeatedOutages\]\n +etcd0 observed \d+ outages of etcd2/s,
     );

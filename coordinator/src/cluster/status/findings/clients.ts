@@ -48,6 +48,7 @@ const investigations: Readonly<Partial<Record<OutageCause, string>>> = {
   paused: 'check the hypervisor for a snapshot, a migration or overcommitted CPUs at that time',
   disk: 'check the storage, and any backup or snapshot that ran at that time',
   defrag: "find the job that runs etcdctl defrag, and leave that to the agents' maintenance",
+  alarm: 'check the events of that time for what raised the alarm',
   unreachable: "check the host's power, hypervisor and network at that time",
   cutOff: 'check the network between the hosts at that time',
   peerTraffic: "check the firewall and the network of etcd's peer port at that time",
@@ -55,7 +56,6 @@ const investigations: Readonly<Partial<Record<OutageCause, string>>> = {
 
 function investigate({ cause, origins, servedMs, downMs }: Outage, { healing }: ClusterSummary): Action {
   if (cause === 'outOfMemory') return conditional('unless you have fixed the cause', freeMemory(origins));
-  if (cause === 'alarm') return coordinatorAction('events --since 24h', 'shows what raised the alarm');
   const task = investigations[cause];
   if (task !== undefined) return taskAction([], task);
   const log = healing.find(({ node }) => node === origins[0])?.seen.find(({ what }) => what === 'logCommand');
