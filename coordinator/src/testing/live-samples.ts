@@ -181,7 +181,7 @@ export const liveSamples = {
     problems: [
       problemOf('recentOutage', {
         severity: 'note',
-        cause: 'the cluster did not serve for 14 to 20 s at 2026-03-02 03:12:40 UTC (6h ago)',
+        cause: 'the cluster did not serve for 14 to 20 s at about 2026-03-02 03:12:40 UTC (6h ago)',
         consequence: 'The disk stalled on etcd1, etcd2, etcd3',
         detail: 'the worst of 2 unplanned outages in the last 24 hours',
         actions: [taskAction([], 'check the storage, and any backup or snapshot that ran at that time')],

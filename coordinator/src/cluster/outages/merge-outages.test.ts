@@ -103,6 +103,7 @@ test('an unplanned election or exit is one row however brief, and a planned one 
   expect(textsOf(all(elected('n0', 'n1', 100)))).toEqual([
     'n1 replaced n0 as the leader. The cause is unknown',
   ]);
+  expect(rowsOf(all(elected('n0', 'n1', 100)))).toMatchObject([{ causeNodes: [] }]);
   expect(rowsOf(all(elected('n0', 'n1', 100, 'planned')))).toEqual([]);
   expect(textsOf({ n0: [down('n0', 'exit', 100, 100, { detail: 'SIGKILL' })] })).toEqual([
     'n0 did not serve for up to 6 s. etcd exited on n0 (SIGKILL)',
@@ -135,7 +136,7 @@ describe('the note in status', () => {
       {
         id: 'recentOutage',
         severity: 'note',
-        cause: expect.stringContaining('the cluster did not serve for 14 to 20 s at 1970-01-01 00:01:40 UTC'),
+        cause: expect.stringContaining('the cluster did not serve for 14 to 20 s at about 1970-01-01 00:01:40 UTC'),
         consequence: 'The disk stalled on n0, n1',
         detail: expect.stringContaining('2 unplanned outages'),
       },

@@ -63,7 +63,7 @@ export function outageRow(outage: Outage): OutageRow {
     scope,
     members,
     cause,
-    causeNodes: origins,
+    causeNodes: cause === 'unknown' ? [] : origins,
     leader: leader ?? null,
     text: `${outageEffectText(outage)}. ${outageCauseText(outage)}`,
   };

@@ -35,7 +35,7 @@ function findRecentOutages(summary: ClusterSummary): ClusterProblem[] {
   return [
     problemOf('recentOutage', {
       severity: 'note',
-      cause: `${outageEffectText(worst)} at ${utcText(worst.downMs)} (${age} ago)`,
+      cause: `${outageEffectText(worst)} at about ${utcText(worst.downMs)} (${age} ago)`,
       consequence: outageCauseText(worst),
       detail:
         outages.length > 1 ? `the worst of ${outages.length} unplanned outages in the last 24 hours` : '',

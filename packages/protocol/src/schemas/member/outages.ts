@@ -1,5 +1,5 @@
 /** What clients experienced: the periods in which a member did not serve, and the connections that it rejected. */
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** If the members of one outage disagree, the earlier cause wins, because the later ones can be its symptoms. */
 export const outageCauses = [
