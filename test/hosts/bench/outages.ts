@@ -17,7 +17,7 @@ import { type OutageFault, type OutageFaultName, outageFaults } from '../../worl
 import { installEtcdctl } from '../lab/etcd-packages.js';
 import { agentFromPackage, type LabHost } from '../lab/host.js';
 import type { Lab } from '../lab/lab.js';
-import { eventsSince, initCoordinator } from '../lab/operator.js';
+import { initCoordinator } from '../lab/operator.js';
 import { withLab } from './with-lab.js';
 
 const writePauseMs = 100;
@@ -106,10 +106,6 @@ async function stage(world: HostsWorld, name: OutageFaultName, scope: Scope): Pr
     main === undefined
       ? null
       : (scope === 'idle' || main.minMs <= trueMs) && (main.maxMs ?? 0) >= trueMs - clientDelayMs;
-  for (const { at, node, rule, message, evidence } of eventsSince(lab, startedMs)) {
-    const detail = rule === 'memberOutage' ? JSON.stringify(evidence) : message.slice(0, 160);
-    process.stderr.write(`  ${Date.parse(at) - startedMs} ms ${node} ${rule}: ${detail}\n`);
-  }
   return { fault: name, scope, trueMs, listed, isInRange, verdict: verdictOf(fault, main, listed) };
 }
 

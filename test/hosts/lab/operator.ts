@@ -3,6 +3,7 @@
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { outageReportRule } from '@etcd-agent/protocol';
 import { expect } from 'vitest';
 import { mustRun, pollUntil, pollUntilMatches, waitMsMax } from './commands.js';
 import type { LabHost } from './host.js';
@@ -272,9 +273,12 @@ export function eventsSince(lab: Lab, sinceMs: number): HealEvent[] {
   return lab.hosts.flatMap(readAgentEvents).filter(({ at }) => Date.parse(at) >= sinceMs);
 }
 
-/** Reads an agent's events from its disk, without any line that is still being written. */
+/** Reads an agent's events from its disk, without its outage reports or any line that is still being written. */
 export function readAgentEvents(host: LabHost): HealEvent[] {
   const file = host.path('/var/lib/etcd-agent/events.jsonl');
   const lines = existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1) : [];
-  return lines.filter((line) => line !== '').map((line) => ({ ...JSON.parse(line), node: host.name }));
+  return lines
+    .filter((line) => line !== '')
+    .map((line) => ({ ...JSON.parse(line), node: host.name }))
+    .filter(({ rule }) => rule !== outageReportRule);
 }

@@ -1,7 +1,7 @@
 /** Reads an agent's healing records: its events, the journal of the current repair and the repair history. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { AgentEvent } from '@etcd-agent/protocol';
+import { type AgentEvent, outageReportRule } from '@etcd-agent/protocol';
 import type { TestNode } from '../../support/index.js';
 
 /** All retained events, oldest first. Skips a partially written line. */
@@ -18,10 +18,13 @@ export function latestEventSequence(node: TestNode): number {
   return eventsOf(node).at(-1)?.seq ?? 0;
 }
 
-/** Formats each event after sequence number `after` as `kind rule message`, for output and for matching. */
+/**
+ * Formats each event after sequence number `after` as `kind rule message`, for output and for matching. Omits the outage
+ * reports, which record no action and can follow any election.
+ */
 export function eventLines(node: TestNode, after = 0): string[] {
   return eventsOf(node)
-    .filter(({ seq }) => seq > after)
+    .filter(({ seq, rule }) => seq > after && rule !== outageReportRule)
     .map(({ kind, rule, message }) => `${kind} ${rule} ${message}`);
 }
 
