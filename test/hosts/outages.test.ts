@@ -77,19 +77,19 @@ function defineTests(lab: Lab): void {
     }
   });
 
-  test('after Patroni has demoted its primary, status is healthy and names the frozen disks', async () => {
+  test('after Patroni has demoted its primary, status is healthy and names the paused hosts', async () => {
     const out = join(runDir, 'patroni');
     const { stdout } = await lab.expect(0, 'certs', 'client', 'patroni', '--for', 'patroni', '--out', out);
     cpSync(out, etcd0.path('/etc/patroni/etcd'), { recursive: true });
     await startPatroni(etcd0, stdout, 30);
     await waitForLockRenewal(etcd0);
-    const startedMs = await stage('fsfreeze', lab.hosts, 30_000);
+    const startedMs = await stage('paused', lab.hosts.slice(1), 30_000);
     expect(await etcd0.must('journalctl', '--unit=db', '--no-pager')).toMatch(/demot(ed|ing) self/);
-    await expectListed(startedMs, { scope: 'cluster', cause: 'disk' });
+    await expectListed(startedMs, { scope: 'cluster', cause: 'paused' });
     expect(await note('recentOutage')).toMatchObject({
       severity: 'note',
       cause: expect.stringMatching(/^the cluster did not serve for \d+ to \d+ s at /),
-      consequence: expect.stringContaining('The disk stalled'),
+      consequence: expect.stringContaining('The host was paused'),
     });
   });
 
@@ -106,11 +106,17 @@ function defineTests(lab: Lab): void {
     await expectListed(await stage('paused', lab.hosts), { scope: 'cluster', cause: 'paused' });
   });
 
+  test('frozen file systems are listed as a disk stall', async () => {
+    await expectListed(await stage('fsfreeze', lab.hosts), { scope: 'cluster', cause: 'disk' });
+  });
+
   test('a power cut is listed, the earlier rows survive it, and the application saw them all', async () => {
     await expectListed(await stage('power-cut', lab.hosts), { scope: 'cluster', cause: 'reboot' });
     const rows = ((await json('events')).events as HealEvent[]).filter(({ rule }) => rule === 'outage');
-    const causes = rows.map(({ evidence }) => evidence?.cause).filter((cause) => cause !== 'unknown');
-    expect(causes.filter((cause) => cause !== 'planned')).toEqual(['exit', 'disk', 'paused', 'reboot']);
+    const causes = rows
+      .filter(({ evidence }) => evidence?.scope === 'cluster')
+      .map(({ evidence }) => evidence?.cause);
+    expect(causes.filter((cause) => cause !== 'unknown')).toEqual(['paused', 'paused', 'disk', 'reboot']);
     expect(unseenOutages(lab, world.application, await listedOutages(lab, 0))).toEqual([]);
   });
 }
