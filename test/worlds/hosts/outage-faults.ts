@@ -9,7 +9,7 @@ import { sleep } from '../../support/wait.js';
 import type { LoopDisk } from '../damage/loop-disk.js';
 import { killAgent, powerCut, reboot, signalEtcd } from './faults.js';
 
-export interface FaultTarget {
+interface FaultTarget {
   readonly lab: Lab;
   readonly hosts: readonly LabHost[];
   readonly disks: readonly LoopDisk[];

@@ -136,7 +136,9 @@ describe('the note in status', () => {
       {
         id: 'recentOutage',
         severity: 'note',
-        cause: expect.stringContaining('the cluster did not serve for 14 to 20 s at about 1970-01-01 00:01:40 UTC'),
+        cause: expect.stringContaining(
+          'the cluster did not serve for 14 to 20 s at about 1970-01-01 00:01:40 UTC',
+        ),
         consequence: 'The disk stalled on n0, n1',
         detail: expect.stringContaining('2 unplanned outages'),
       },
