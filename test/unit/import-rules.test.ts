@@ -65,7 +65,7 @@ const allowedMatches = [
   "verdict.action === 'keep'",
   // Text that etcd, systemd, OpenSSL, Node.js, zod or yaml wrote.
   ...['authentication failed', 'authentication is not enabled', 'etcdserver: ', 'staleToken.test', 'argv'],
-  ...['CERT_', '/alert/', 'getaddrinfo', 'at position'],
+  ...['CERT_', '/alert/', 'getaddrinfo', 'at position', 'tlsErrorPattern.test'],
   ...['issue.message', 'MISSING_CHAR', 'Sequence item'],
   // Wire and stored formats whose writer shares the definition.
   ...['replaceCoordinatorOption', 'refused a request from', "step = '', detail = ''"],
