@@ -8,7 +8,7 @@ overrides:
   '@grpc/grpc-js': ^1.14.4
   node-forge: ^1.7.0
   protobufjs: ^7.5.5
-  systeminformation: ^6.8.0
+  systeminformation: ^6.8.1
   ws: ^8.23.4
 
 patchedDependencies:
@@ -171,8 +171,8 @@ importers:
         specifier: ^10.4.0
         version: 10.4.0
       systeminformation:
-        specifier: ^6.8.0
-        version: 6.8.0
+        specifier: ^6.8.1
+        version: 6.8.1
       ws:
         specifier: ^8.23.4
         version: 8.23.4
@@ -1747,8 +1747,8 @@ packages:
     resolution: {integrity: sha512-ErcwpJBYr8EfX/Br7JauOIGXoRE92w0hVtuS9j92UFgbATxA+WRSIZksSUDzEeItfWB/0QCEprTZT55RSINUHQ==}
     engines: {node: '>=22'}
 
-  systeminformation@6.8.0:
-    resolution: {integrity: sha512-bSnvpQu5AI8URskcp+n0xdSFsPVShZfNn6XMuRwrUqFT7ofIVqBlaxr9xUjq2B1fG3w20BSltdUo+f7Z5pyFJA==}
+  systeminformation@6.8.1:
+    resolution: {integrity: sha512-iSucQ2v4ahRaHYBuo2eRZ8nlOp9xhDqfF2fE8eU3TyQ3e/7pLtTlUqTESs7h00AxpMhZkYfB6t8SoLCACWBXvg==}
     engines: {node: '>=20.0.0'}
     os: [darwin, linux, win32, freebsd, openbsd, netbsd, sunos, android]
     hasBin: true
@@ -3114,7 +3114,7 @@ snapshots:
 
   strip-json-comments@5.1.0: {}
 
-  systeminformation@6.8.0: {}
+  systeminformation@6.8.1: {}
 
   tar-stream@3.3.0(bare-buffer@3.7.4):
     dependencies:
