@@ -1,6 +1,7 @@
 /** Deliberately duplicates the method permissions, so that any change to them stands out in review. */
 import { describe, expect, it } from 'vitest';
-import { agentMethods, enrolmentMethods } from './methods.js';
+import * as z from 'zod';
+import { agentMethods, enrolmentMethods, membershipMethods } from './methods.js';
 import { rpcLimits } from './rpc/limits.js';
 import { defineMethods, type MethodTable, pemSchema } from './rpc/method-table.js';
 import { fileChunkBytesMax, fileChunkSchema } from './schemas/chunks.js';
@@ -179,6 +180,64 @@ describe("the agent's RPC methods", () => {
         ).toContain('unrecognized_keys');
       }
     }
+  });
+});
+
+describe('unknown fields in a result', () => {
+  const displayed = [
+    'clients.rejected',
+    'disk.budget',
+    'events.read',
+    'files.rewritten',
+    'load.reads',
+    'load.writes',
+    'outages.list',
+  ];
+  const results = Object.entries({ ...agentMethods, ...enrolmentMethods, ...membershipMethods }).map(
+    ([method, { result }]) => {
+      const isStrict: boolean[] = [];
+      const override = ({
+        jsonSchema: { properties, required, additionalProperties },
+      }: {
+        jsonSchema: z.core.JSONSchema.BaseSchema;
+      }) => {
+        // A record with fixed keys has `required`, but no `properties`.
+        if (properties || required) isStrict.push(additionalProperties === false || !properties);
+      };
+      z.toJSONSchema(result, { io: 'input', unrepresentable: 'any', override });
+      return { method, isStrict };
+    },
+  );
+
+  it.each(displayed)('are ignored at every depth of %s', (name) => {
+    expect(new Set(results.find(({ method }) => method === name)!.isStrict)).toEqual(new Set([false]));
+  });
+
+  it('are rejected by the other methods, except for those that earlier releases already read leniently', () => {
+    const lenient = results.filter(
+      ({ method, isStrict }) => isStrict.includes(false) && !displayed.includes(method),
+    );
+    expect(lenient.map(({ method }) => method).sort()).toEqual([
+      'peer.claimTransfer',
+      'peer.deliveries',
+      'peer.latency',
+      'snapshot.check',
+      'snapshot.defects',
+      'snapshot.describe',
+      'snapshot.zeroed',
+    ]);
+  });
+
+  it('are dropped, so they cannot reach JSON output', () => {
+    const event = {
+      seq: 1,
+      at: '2026-01-01T00:00:00.000Z',
+      kind: 'done',
+      rule: 'snapshot',
+      message: 'saved',
+    };
+    const received = { events: [{ ...event, tookMs: 5 }], newest: 1, oldest: 1 };
+    expect(agentMethods['events.read'].result.parse(received)).toEqual({ events: [event], newest: 1 });
   });
 });
 

@@ -6,13 +6,13 @@ import { pathSchema } from '../schemas/scalars.js';
 
 const bytes = z.number().min(0);
 
-const diskBudgetSchema = z.strictObject({
+const diskBudgetSchema = z.object({
   /** Null unless fewer snapshots fit than the topology keeps. `fits` is 0 if no new one can be taken. */
   shortRetention: z
-    .strictObject({ directory: z.string(), fits: z.int().min(0), keep: z.int(), missingBytes: bytes })
+    .object({ directory: z.string(), fits: z.int().min(0), keep: z.int(), missingBytes: bytes })
     .nullable(),
   /** The quarantines that the agent never deletes. `operator` covers every one that no finished repair created. */
-  kept: z.array(z.strictObject({ path: z.string(), bytes, reason: z.enum(['latestRepair', 'operator']) })),
+  kept: z.array(z.object({ path: z.string(), bytes, reason: z.enum(['latestRepair', 'operator']) })),
 });
 export type DiskBudgetView = z.infer<typeof diskBudgetSchema>;
 

@@ -74,7 +74,7 @@ export const healingMethods = defineMethods({
   'files.rewritten': {
     roles: ['coordinator'],
     params: z.strictObject({}),
-    result: z.strictObject({ files: z.array(rewrittenFileSchema).max(100) }),
+    result: z.object({ files: z.array(rewrittenFileSchema).max(100) }),
   },
   /** Returns this agent's reports on the outages and elections of the last `forMs`, from memory. */
   'outages.list': {
@@ -82,26 +82,23 @@ export const healingMethods = defineMethods({
     params: z.strictObject({ forMs: z.number().min(0) }),
     result: z.object({ reports: z.array(outageReportSchema).max(outageReportsMax) }),
   },
-
   /** Attributes the stops and elections of the next `forMs` to the command `what`, which interrupts members. */
   'outages.expect': {
     roles: ['coordinator'],
     params: z.strictObject({ what: z.string().min(1).max(300), forMs: z.int().min(0).max(60_000) }),
-    result: z.object({}),
+    result: z.strictObject({}),
   },
-
   /** Counts the failed TLS handshakes of the last minutes in etcd's log. Takes at most a second. */
   'clients.rejected': {
     roles: ['coordinator'],
     params: z.strictObject({}),
     result: z.object({ clients: z.array(rejectedClientSchema).max(rejectedClientsMax) }),
   },
-
   /** Returns events with a sequence number above `after`, oldest first. Pass 0 to start at the oldest retained event. */
   'events.read': {
     roles: ['coordinator'],
     params: z.strictObject({ after: z.int().min(0), limit: z.int().min(1).max(eventsPageMax) }),
-    result: z.strictObject({
+    result: z.object({
       events: z.array(agentEventSchema).max(eventsPageMax),
       /** The highest sequence number, or 0 if there are no events. */
       newest: z.int().min(0),

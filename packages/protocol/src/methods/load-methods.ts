@@ -25,10 +25,10 @@ const limit = z.int().min(1).max(loadReportLimits.rowsMax);
 /** `writes` and `bytes` cover the recent WAL, which includes the sample. */
 const amounts = { writes: count, bytes: count, sampledWrites: count, sampledBytes: count };
 
-const rankingSchema = z.strictObject({
+const rankingSchema = z.object({
   rows: z
     .array(
-      z.strictObject({
+      z.object({
         name: escaped,
         truncated: z.boolean(),
         ...amounts,
@@ -45,7 +45,7 @@ const rankingSchema = z.strictObject({
 });
 export type WriteRanking = z.infer<typeof rankingSchema>;
 
-export const writeLoadSchema = z.strictObject({
+export const writeLoadSchema = z.object({
   sampleMs: z.int().min(1),
   /** The time that the recent WAL covers. Null if it begins with the member's oldest segment, or if `partial`. */
   recentMs: count.nullable(),
@@ -53,18 +53,24 @@ export const writeLoadSchema = z.strictObject({
   partial: z.boolean(),
   firstIndex: uint64Schema,
   lastIndex: uint64Schema,
-  total: z.strictObject(amounts),
-  operations: z.record(z.enum(['puts', 'deletes', 'rangeDeletes', 'leaseGrants', 'leaseRevocations']), count),
+  total: z.object(amounts),
+  operations: z.object({
+    puts: count,
+    deletes: count,
+    rangeDeletes: count,
+    leaseGrants: count,
+    leaseRevocations: count,
+  }),
   keys: rankingSchema,
   prefixes: rankingSchema,
   users: rankingSchema,
 });
 export type WriteLoad = z.infer<typeof writeLoadSchema>;
 
-export const readLoadSchema = z.strictObject({
+export const readLoadSchema = z.object({
   rows: z
     .array(
-      z.strictObject({
+      z.object({
         /** The client's address without the port. Null if etcd did not log it. */
         client: escaped.nullable(),
         /** Up to ten of the client's ports. */

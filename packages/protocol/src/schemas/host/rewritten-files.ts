@@ -5,7 +5,7 @@ import { instantSchema } from '../scalars.js';
 /** Maximum number of setting names that are reported for one file. */
 export const rewrittenSettingsMax = 64;
 
-export const rewrittenFileSchema = z.strictObject({
+export const rewrittenFileSchema = z.object({
   path: z.string().max(500),
   /**
    * How the agent responds:

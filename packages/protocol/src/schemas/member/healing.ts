@@ -162,7 +162,7 @@ export type WaitReason = z.infer<typeof waitReasonSchema>;
  * An event log entry. It records something that the agent decided, did or declined to do. `seq` increases by one per
  * event and is not reset when the agent restarts.
  */
-export const agentEventSchema = z.strictObject({
+export const agentEventSchema = z.object({
   seq: z.int().min(1),
   at: instantSchema,
   kind: z.enum(['started', 'decided', 'done', 'failed', 'waiting', 'operator']),
