@@ -1,6 +1,6 @@
-// What a person sees while the setup works, on stderr: nothing for what takes under a second, one line per step with its
-// elapsed time for the rest. On a terminal the running steps share one line that counts up in place; otherwise
-// (no TTY, NO_COLOR) it is plain lines.
+// What a person sees while the setup works, on stderr: nothing for what takes under a second, one line per step for
+// the rest. On a terminal the running steps share one line that counts up in place; otherwise (no TTY, NO_COLOR) a step
+// prints its line when it starts, and another only if it fails.
 
 const afterMs = 1000;
 const live = process.stderr.isTTY === true && !process.env.NO_COLOR && process.env.TERM !== 'dumb';
@@ -27,7 +27,7 @@ export async function step(label, work) {
   const finish = (mark) => {
     clearInterval(timer);
     running.delete(status);
-    if (shown) print(`${mark} ${label} (${seconds()} s)\n`);
+    if (shown && (live || mark === '✗')) print(`${mark} ${label} (${seconds()} s)\n`);
   };
   try {
     const result = await work();

@@ -348,6 +348,10 @@ describe('demo', () => {
       'is a healthy voter',
       'Everything was stopped and removed.',
     );
+    expect(outcome.stderr).not.toMatch(/UNAVAILABLE|ECONN|etcdserver|addMember/);
+    expect(outcome.stderr.match(/^Wait until all members.*\n.*/gm)).toEqual([
+      'Wait until all members are healthy ...\nStart a client that writes unique keys continuously ...',
+    ]);
     const report = JSON.parse(outcome.stdout) as Demo;
     expect(report.health.map(({ kind }) => kind)).toEqual(['healthy', 'healthy', 'healthy']);
     expect(report.fault.memberAfter).not.toBe(report.fault.memberBefore);

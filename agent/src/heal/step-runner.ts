@@ -113,7 +113,7 @@ export class StepRunner {
       const failures = await this.eventThrottle.failed(
         step,
         rule,
-        formatStepMessage(step.kind, (error as Error).message),
+        formatStepMessage(step.kind, failureText(error)),
       );
       return backoffMs(failures);
     } finally {
@@ -210,4 +210,12 @@ function evidenceOf(step: HealStep): DecisionEvidence {
       typeof value === 'string' ? value : JSON.stringify(value),
     ]),
   );
+}
+
+/** Explains the refusals that are part of a normal repair. */
+function failureText(error: unknown): string {
+  const kind = error instanceof EtcdError ? error.kind : undefined;
+  if (kind === 'unhealthyCluster') return 'etcd requires that its members have been connected for 5 s';
+  if (kind === 'notReady') return 'the new member has not caught up with the leader';
+  return (error as Error).message;
 }

@@ -7,13 +7,16 @@ import { writeStderr } from './streams.js';
 /** Minimum terminal width for showing spinners. On a narrower terminal, the spinner lines would wrap. */
 const columnsMin = 40;
 
-export function createProgressReporter(environment: NodeJS.ProcessEnv = process.env): Progress {
+/** @param detail without a spinner, `brief` prints only each phase's title */
+export function createProgressReporter(detail: 'full' | 'brief' = 'full'): Progress {
+  const environment = process.env;
   const { isTTY, columns } = process.stderr;
   // Use plain output if no terminal width is reported, as on a serial console or under script(1). Otherwise, the
   // spinner would print one character per line.
   const plain =
     !isTTY || !(columns >= columnsMin) || environment.NO_COLOR !== undefined || environment.TERM === 'dumb';
-  return plain ? plainProgress : spinnerProgress;
+  if (!plain) return spinnerProgress;
+  return detail === 'brief' ? briefProgress : plainProgress;
 }
 
 /** Set while a spinner is shown, which holds back all other output until its phase finishes. */
@@ -23,6 +26,13 @@ export function printNotice(text: string): void {
   if (showBelowSpinner === undefined) writeStderr(`  ${text}\n`);
   else showBelowSpinner(text);
 }
+
+const briefProgress: Progress = {
+  phase(title, run) {
+    writeStderr(`${title} ...\n`);
+    return run({ note: () => {} });
+  },
+};
 
 const plainProgress: Progress = {
   async phase(title, run) {

@@ -18,6 +18,7 @@ import { memberRows } from '../../cluster/status/members.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { CliOptions } from '../definitions/index.js';
 import { endpointHealthLine, memberTable } from '../output/members.js';
+import { createProgressReporter } from '../output/progress.js';
 import { printView } from '../output/render.js';
 import {
   type BackgroundWriterResult,
@@ -25,7 +26,7 @@ import {
   startBackgroundWriter,
 } from './background-writer.js';
 import { breakNode, faultDescriptions } from './break-node.js';
-import { findEtcdBinary, refuseUntrustedEtcd } from './etcd-binary.js';
+import { findTrustedEtcd } from './etcd-binary.js';
 import { findFaultTarget } from './fault-target.js';
 import {
   followHealing,
@@ -56,18 +57,18 @@ interface Run {
 
 /** Runs the demo, prints the final cluster state, cleans up and returns the notes to show at the end. */
 export async function runPlaygroundDemo(
-  { progress, terminal: { show: report } }: CommandContext,
+  { terminal: { show: report } }: CommandContext,
   { nodes, format, ...flags }: CliOptions<'playground demo'>,
 ): Promise<CommandView> {
   requireLinux();
-  const etcd = findEtcdBinary(flags.etcd);
-  await refuseUntrustedEtcd(etcd);
+  const etcd = await findTrustedEtcd(flags.etcd);
   if (nodes < demoNodesMin) {
     throw new Failure({
       exit: 'usage',
       what: `--nodes ${nodes}: the cluster needs at least ${demoNodesMin} nodes to recover from losing a member`,
     });
   }
+  const progress = createProgressReporter('brief');
   const dir = await mkdtemp(join(tmpdir(), 'etcd-demo-'));
   const interruption = trapInterruptSignals();
   const interrupted = interruption.happened.then(() => {

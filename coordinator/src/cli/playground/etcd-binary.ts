@@ -26,17 +26,25 @@ export function findEtcdBinary(flag: string | undefined, previous?: string): str
 }
 
 /**
- * A playground runs etcd and its tools as the caller. Throws Failure if that would give root to another user.
+ * Like `findEtcdBinary`, for a playground, which runs etcd and its tools as the caller. Throws Failure if that would give
+ * root to another user.
  * @param coordinator the running script. If other users can change it too, as in their checkout, root already trusts them.
  */
-export async function refuseUntrustedEtcd(etcd: string, coordinator = process.argv[1]!): Promise<void> {
-  if (process.getuid?.() !== 0 || (await firstChangeableEntry(coordinator)) !== undefined) return;
+export async function findTrustedEtcd(
+  flag: string | undefined,
+  previous?: string,
+  coordinator: string = process.argv[1]!,
+): Promise<string> {
+  const etcd = findEtcdBinary(flag, previous);
+  if (process.getuid?.() !== 0 || (await firstChangeableEntry(coordinator)) !== undefined) return etcd;
+  const isNamed = etcd === previous || Boolean(flag ?? process.env.ETCD_BIN);
   const tools = ['etcdctl', 'etcdutl'].map((name) => join(dirname(etcd), name));
   for (const binary of [etcd, ...tools].filter(isExecutable)) {
-    const entry = await firstChangeableEntry(binary);
+    const entry = await firstChangeableEntry(binary, isNamed ? 'lenient' : 'strict');
     if (entry !== undefined)
       throw untrustedBinaryFailure(binary, `another user owns ${entry} or can write to it`);
   }
+  return etcd;
 }
 
 function missing(what: string): Failure {

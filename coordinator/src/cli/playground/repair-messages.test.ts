@@ -21,7 +21,8 @@ it('a repair step is reported when it completes, not when it is decided', () => 
 });
 
 it('failures and waits are reported with their original message', () => {
-  expect(messageFor('failed', 'addMember: unhealthy cluster')).toBe('retrying: addMember: unhealthy cluster');
+  expect(messageFor('failed', 'addMember: no leader')).toBe('waiting to add a new member: no leader');
+  expect(messageFor('failed', 'stopEtcd: timed out')).toBe('retrying: stopEtcd: timed out');
   expect(messageFor('waiting', 'stopped by hand: started again in 9 s')).toBe(
     'waiting: stopped by hand: started again in 9 s',
   );

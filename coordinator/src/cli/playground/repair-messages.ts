@@ -26,6 +26,13 @@ const done: Readonly<Record<string, string>> = {
   restartEtcd: 'restarted etcd',
 };
 
+/** What a step that failed was trying to do, keyed by step name. */
+const attempted: Readonly<Record<string, string>> = {
+  removeMember: 'remove the old member',
+  addMember: 'add a new member',
+  promote: 'promote the new member',
+};
+
 /** Returns the progress message for an event, without the node name, or undefined if the event is not worth showing. */
 export function describeRepairEvent({ kind, message }: AgentEvent): string | undefined {
   const { step, detail } = parseStepMessage(message);
@@ -37,7 +44,10 @@ export function describeRepairEvent({ kind, message }: AgentEvent): string | und
     case 'failed':
       // Hide failed disk checks. A check is expected to fail if the injected fault deletes the data while the check is
       // running. The next check detects the data loss.
-      return step === 'checkDisk' ? undefined : `retrying: ${message}`;
+      if (step === 'checkDisk') return undefined;
+      return attempted[step] === undefined
+        ? `retrying: ${message}`
+        : `waiting to ${attempted[step]}: ${detail}`;
     case 'waiting':
       return message.startsWith('waiting') ? message : `waiting: ${message}`;
     case 'operator':

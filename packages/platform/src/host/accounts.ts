@@ -19,6 +19,8 @@ export interface Accounts {
 
 /** Matches the names that useradd accepts. Any other name is reported as missing, and `getent` is not run. */
 const namePattern = /^[a-z_][a-z0-9_-]{0,31}$/i;
+const getentLimits = { timeoutMs: 2_000, maxBytes: 64 * 1024 };
+const getentNotFound = 2;
 
 /** Looks up a user in /etc/passwd, then with getent. Never throws. */
 export async function lookupAccount(name: string): Promise<AccountLookup> {
@@ -35,6 +37,12 @@ export async function lookupGroup(name: string): Promise<GroupLookup> {
   return isId(gid) ? { kind: 'group', gid: Number(gid) } : { kind: 'missing' };
 }
 
+/** Whether no account has this user ID. If the lookup fails, the result is false. */
+export async function isUnassignedUid(uid: number): Promise<boolean> {
+  const result = await runProgram('getent', ['passwd', String(uid)], getentLimits);
+  return result.kind === 'exited' && result.code === getentNotFound;
+}
+
 export const linuxAccounts: Accounts = { lookupAccount, lookupGroup };
 
 async function databaseEntry(database: 'passwd' | 'group', name: string): Promise<readonly string[]> {
@@ -46,7 +54,7 @@ async function databaseEntry(database: 'passwd' | 'group', name: string): Promis
   if (found !== undefined) {
     return found;
   }
-  const result = await runProgram('getent', [database, name], { timeoutMs: 2_000, maxBytes: 64 * 1024 });
+  const result = await runProgram('getent', [database, name], getentLimits);
   return result.kind === 'exited' && result.code === 0 ? (fieldsOf(result.stdout, name) ?? []) : [];
 }
 

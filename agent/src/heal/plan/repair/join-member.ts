@@ -96,7 +96,8 @@ export function afterAdd(
   if (late !== undefined) return act(journal, { kind: 'restartEtcd' }, late);
   if (own.kind !== 'answers' || own.memberId !== newId) {
     const why = own.kind === 'silent' ? own.why : service.kind;
-    return blockOutcome('resumeRepair', `waiting for member ${newId} to respond (${why})`, {
+    const state = why.includes('ECONNREFUSED') ? 'etcd is not listening yet' : why;
+    return blockOutcome('resumeRepair', `waiting for member ${newId} to respond (${state})`, {
       lastEnd: exits.text.slice(0, 200),
     });
   }

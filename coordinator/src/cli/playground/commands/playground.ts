@@ -19,7 +19,7 @@ import type { CliOptions } from '../../definitions/index.js';
 import { endpointHealthLine, memberTable } from '../../output/members.js';
 import { printView } from '../../output/render.js';
 import { noPlaygroundAdvice, playgroundCommand, playgroundStoppedAdvice } from '../advice.js';
-import { findEtcdBinary, refuseUntrustedEtcd } from '../etcd-binary.js';
+import { findTrustedEtcd } from '../etcd-binary.js';
 import { abortableProgress, trapInterruptSignals, waitUntilSettled } from '../interruption.js';
 import {
   isPlaygroundStoppedSince,
@@ -50,8 +50,7 @@ export async function playgroundUpHandler(
   // Ctrl-C removes the playground only if this run created it. An existing playground keeps its data.
   const keep = before !== undefined;
   const interruption = trapInterruptSignals();
-  const etcd = findEtcdBinary(flags.etcd, before?.etcd);
-  await refuseUntrustedEtcd(etcd);
+  const etcd = await findTrustedEtcd(flags.etcd, before?.etcd);
   if (before !== undefined && etcd !== before.etcd && (await runningAgents(before)).size > 0)
     context.terminal.show(
       `the running agents keep their etcd binary; to use ${etcd}, first run: ${playgroundCommand('down --keep', dir)}`,
