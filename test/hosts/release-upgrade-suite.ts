@@ -1,6 +1,6 @@
 /**
- * Creates a cluster with the packages that the previous release builds, and replays the upgrade steps of CHANGELOG.md while
- * an application writes. Two hosts use the .deb, and the third identifies as EL and uses the .rpm. The tests run in order.
+ * Creates a cluster with the packages that the previous release builds, and replays the upgrade and rollback steps of
+ * CHANGELOG.md while an application writes. Two hosts use the .deb, and the third identifies as EL and uses the .rpm. The tests run in order.
  */
 import { copyFileSync, cpSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -8,19 +8,22 @@ import { afterAll, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
 import { readTutorial } from '../support/tutorial.js';
 import { needs } from '../tools/needs.js';
+import { dataDir } from '../worlds/hosts/hosts-world.js';
 import { previousRelease } from '../worlds/incidents/table/older-agents.js';
 import { ClientApplication } from './lab/application.js';
 import { pollUntil, waitMsMax } from './lab/commands.js';
 import { treeHash } from './lab/data-dir.js';
 import { dnf, emulateEl8, publishRpms } from './lab/el8.js';
-import { distributionOnly } from './lab/host.js';
+import { distributionOnly, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { slowThreshold } from './lab/operator.js';
 import { agentPackage, coordinatorRpm, releasedPackages } from './lab/packages.js';
 import { checkoutDir } from './lab/paths.js';
 import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
-import { mainPid } from './lab/services.js';
+import { mainPid, waitForNewPid } from './lab/services.js';
+
+const changelog = readFileSync(join(checkoutDir, 'CHANGELOG.md'), 'utf8');
 
 /** @param snapshotDir the topology's `snapshots.dir` */
 export async function releaseUpgradeSuite(snapshotDir?: string): Promise<void> {
@@ -61,7 +64,32 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
       return code === 0 ? { value: true } : { notYet: stdout + stderr };
     });
 
+  /** Only the archive has this value after the compaction. */
+  const archive = async (value: string): Promise<number> => {
+    const revision = await put(value);
+    await etcdctl(`compact --physical ${await put('current')}`);
+    await waitForSuccess(`coordinator snapshot verify --until ${revision}`);
+    return revision;
+  };
+  const expectNoLostWrites = async () => {
+    for (const host of lab.hosts) {
+      await application.waitForWrite(host);
+      expect(await application.missingOn(host), host.name).toEqual([]);
+    }
+  };
+  const expectWipeRepaired = async (host: LabHost) => {
+    const memberId = async () => (await application.request('status', host)).header.member_id;
+    const previousId = await memberId();
+    const pid = await mainPid(host, 'etcd');
+    await host.sh(`mv ${dataDir}/member /var/lib/wiped; kill -KILL ${pid}; rm -r /var/lib/wiped`);
+    await waitForNewPid(host, 'etcd', pid, waitMsMax);
+    await waitForSuccess('coordinator status');
+    expect(await memberId()).not.toBe(previousId);
+    await expectNoLostWrites();
+  };
+
   let application: ClientApplication;
+  let upgradedRevision: number;
   let before: { revision: number; pids: unknown; quarantines: string[][]; snapshots: string[] };
   afterAll(() => application?.close());
 
@@ -87,10 +115,7 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
     await shell(`coordinator member replace ${replaced.name} --yes`);
     await shell('coordinator monitoring export monitoring');
     await waitForSuccess('coordinator snapshot verify latest');
-    // Only the archive has the first value after the compaction.
-    const revision = await put('archived');
-    await etcdctl(`compact --physical ${await put('current')}`);
-    await waitForSuccess(`coordinator snapshot verify --until ${revision}`);
+    const revision = await archive('archived');
     await waitForSuccess('coordinator status');
 
     before = { revision, pids: await etcdPids(), quarantines: quarantines(), snapshots: await snapshots() };
@@ -120,12 +145,25 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
   }, 900_000);
 
   test('the writes, snapshots and quarantine are kept, and the archive continues', async () => {
-    for (const host of lab.hosts) expect(await application.missingOn(host), host.name).toEqual([]);
-    await application.close();
+    await expectNoLostWrites();
     expect(await snapshots()).toEqual(expect.arrayContaining(before.snapshots));
     expect(quarantines()).toEqual(before.quarantines);
     await waitForSuccess(`coordinator snapshot verify --until ${await put('upgraded')}`);
     expect(await etcdPids()).toEqual(before.pids);
+  });
+
+  test("the previous release's coordinator reports the status of the new agents", async () => {
+    const { coordinatorDeb, version } = await releasedPackages(previousRelease);
+    await shell(`dpkg-deb -x ${basename(coordinatorDeb)} previous`);
+    const home = 'previous/usr/lib/etcd-coordinator';
+    const previous = `${home}/bin/node ${home}/bundle/start.cjs`;
+    expect(await shell(`${previous} --version`)).toContain(version);
+    expect(await shell(`${previous} status --verbose`)).toContain('3 of 3 voters healthy');
+  });
+
+  test('the new agents repair a wipe', async () => {
+    await expectWipeRepaired(first);
+    await application.close();
   });
 
   test("the changelog's dnf command upgrades the coordinator, and repeating it does not downgrade it", async () => {
@@ -134,7 +172,7 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
     for (const file of [previous, await coordinatorRpm()])
       copyFileSync(file, host.path(`/root/${basename(file)}`));
     await dnf(host, 'install', `/root/${basename(previous)}`);
-    const [, command] = /`(dnf .+?)`/.exec(readFileSync(join(checkoutDir, 'CHANGELOG.md'), 'utf8'))!;
+    const [, command] = /`(dnf upgrade .+?)`/.exec(changelog)!;
     // The emulated host has no release package, from which dnf would read this.
     await replayShellBlock(host, `${command} --releasever=8\n`.repeat(2));
     expect(await host.must('coordinator', '--version')).toBe((await agentPackage()).version);
@@ -146,4 +184,51 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
     expect(quarantines()).toEqual(expect.arrayContaining(before.quarantines));
     await waitForSuccess('coordinator status');
   });
+
+  test("the changelog's commands roll back every package, and etcd keeps running", async () => {
+    application = new ClientApplication(lab);
+    upgradedRevision = await archive('before the rollback');
+    await waitForSuccess('coordinator status');
+    const pids = await etcdPids();
+    const kept = await snapshots();
+    const { deb, rpm, version } = await releasedPackages(previousRelease);
+    const [agent, coordinator] = readTutorial('../../CHANGELOG.md', {})[1]!.text.split('\n');
+    const [, dnfCommand] = /`(dnf downgrade .+?)`/.exec(changelog)!;
+
+    for (const host of lab.hosts) {
+      const isEl = host.name === 'etcd2';
+      const file = isEl ? rpm : deb;
+      copyFileSync(file, host.path(`/root/${basename(file)}`));
+      await replayShellBlock(host, isEl ? `${dnfCommand} --releasever=8` : agent!);
+    }
+    await shell(coordinator!);
+
+    await waitForSuccess('coordinator status');
+    expect(await first.must('coordinator', '--version')).toBe(version);
+    expect(await status()).toMatchObject({
+      problems: [],
+      agents: lab.hosts.map(({ name }) => ({ name, version })),
+    });
+    expect(await etcdPids()).toEqual(pids);
+    expect(await snapshots()).toEqual(expect.arrayContaining(kept));
+    await expectNoLostWrites();
+    await shell('coordinator events; coordinator audit list; coordinator explain');
+    expect(await shell('coordinator apply -f cluster.yaml --converge -o json')).toContain('"nothingToDo"');
+  }, 900_000);
+
+  test("the previous release repairs a wipe again, next to the new release's working files", async () => {
+    await replaced.must('mkdir', '-p', '-m', '700', `${dataDir}/.etcd-agent-work/incoming`);
+    await expectWipeRepaired(replaced);
+    await application.close();
+  });
+
+  test('the previous release restores points from before the rollback and from before the upgrade', async () => {
+    const value = () => etcdctl('get /app/key --print-value-only');
+    await shell(`coordinator restore --until ${upgradedRevision} --yes --confirm prod`);
+    expect(await value()).toBe('before the rollback');
+    await waitForSuccess('coordinator status');
+    await shell(`coordinator restore --until ${before.revision} --yes --confirm prod`);
+    expect(await value()).toBe('archived');
+    await waitForSuccess('coordinator status');
+  }, 900_000);
 }

@@ -1,4 +1,5 @@
 /** Two clusters with the same cluster and node names keep their backups in one directory, among other programs' files. */
+import { execFileSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
@@ -6,6 +7,7 @@ import { expectExit, programPaths, type TestCluster, testCluster, waitFor } from
 import { startProgram } from '../support/programs.js';
 import { releasedPrograms } from '../support/releases.js';
 import { clusterForTest } from '../support/test-cluster.js';
+import { readTutorial } from '../support/tutorial.js';
 import { needs } from '../tools/needs.js';
 import {
   listRecoveryWindows,
@@ -178,5 +180,25 @@ test.runIf(needs('release 289817c6'))(
     await upgraded.must(['snapshot', 'save', file, '--verify']);
     expect((await upgraded.must(['snapshot', 'list'])).stdout).not.toContain('uncertain');
     expect(modeOf(upgraded.dir)).toBe(0o755);
+  },
+);
+
+test.runIf(needs('release 289817c6'))(
+  "after a rollback to 0.2.0, the changelog's command brings back the recovery windows of a custom directory",
+  async (context) => {
+    const target = await clusterForTest(context, { nodes: 1, version: '3.5.30' });
+    const node = target.node('etcd0');
+    dir = join(target.dir, 'backups');
+    await start(target);
+    const revision = await putKey(target, 'key', 'archived');
+    await waitForRecoveryWindows(target, await putKey(target, 'key', 'later'));
+    await node.terminateAgent('SIGTERM');
+
+    const { text } = readTutorial('../../CHANGELOG.md', {}).find(({ text }) => text.includes('DIR/log'))!;
+    execFileSync('sh', ['-ec', text.replaceAll('DIR', dir)]);
+    node.agentProgram = (await releasedPrograms('289817c6')).agent;
+    await target.startAgents();
+
+    expect(await restore(target, '--until', String(revision))).toEqual(['archived']);
   },
 );
