@@ -343,6 +343,7 @@ test.runIf(isRoot)(
 
 test.runIf(isRoot)(
   'format 12 opens with its damaged backups and an open dispute, which the operator can settle',
+  { tags: 'extended' },
   () => {
     const stdout = runFixture(
       12,
@@ -364,6 +365,58 @@ test.runIf(isRoot)(
     expect(stdout).toContain('to keep the data of etcd0');
     expect(stdout).toContain('"kind": "altered"');
     expect(stdout).toContain('settled: first-second\n');
+  },
+);
+
+test.runIf(isRoot)(
+  'format 13 opens with its shared snapshot directory and a retired node, and its rotation of stolen CAs completes',
+  () => {
+    const stdout = runFixture(
+      13,
+      '3.5.30',
+      `
+    keys() (eval "$(coordinator env)"; "$ETCDCTL" get key/ --prefix --print-value-only | xargs)
+    # The playground neither configures nor starts the agent of a node that has left the topology.
+    retired=playground/etcd3
+    sed -i "s|^etcdBinary:.*|etcdBinary: $ETCD|" $retired/agent.yaml
+    setpriv --pdeathsig KILL "$NODE" "$AGENT" run --config $retired/agent.yaml > agent.log 2>&1 &
+    agent=$!
+    echo "keys: $(keys)"
+    coordinator status || test $? = 3
+    coordinator --state imported state import state.sealed --passphrase-file passphrase
+    cmp imported/ca/rotation.json "$COORDINATOR_STATE/ca/rotation.json"
+    coordinator snapshot list
+    coordinator snapshot verify snapshot.db
+    coordinator certs rotate-ca --yes
+    test ! -e "$COORDINATOR_STATE/ca/rotation.json"
+    # The quarantined WALs could otherwise stand in for the archive.
+    rm -r playground/etcd?/data.quarantine-*
+    coordinator restore etcd1:playground-20270103T120730Z-rev27.snapshot.db --until 30 --yes --confirm playground
+    echo "restored: $(keys)"
+    # The scheduled snapshots may still be overdue, because the fixture is older than their interval.
+    coordinator status || test $? = 3
+    echo "left behind: $(cat playground/etcd0/data/notes.txt)"
+    "$NODE" "$AGENT" status --config $retired/agent.yaml
+    kill $agent
+    wait $agent
+    test ! -e $retired/agent/etcd.log
+  `,
+      { AGENT: programPaths.agent },
+    );
+    expect(stdout).toContain('keys: value-1 value-2 value-3 after-restore\n');
+    expect(stdout).toContain('CA rotation (etcd, peer, agent), stage issuing');
+    expect(stdout).toContain("/previous-backups still has 1 of this node's snapshots");
+    expect(stdout).toMatch(/^quarantined data: .* on etcd0/m);
+    for (const node of ['etcd0', 'etcd1', 'etcd2'])
+      expect(stdout).toMatch(new RegExp(`^${node} .*-31 +before a restore; name ${node}:`, 'm'));
+    expect(stdout).not.toContain('the owner is uncertain');
+    expect(stdout).toContain('restored: value-1 value-3 after-snapshot\n');
+    const finished = stdout.slice(stdout.indexOf('\nrestored: '));
+    expect(finished).toContain('3 of 3 voters healthy');
+    expect(finished).not.toMatch(/\[(caRotation|changeUnfinished)\]/);
+    expect(stdout).toContain('left behind: written by another program\n');
+    expect(stdout).toContain('[nodeRetired]');
+    expect(stdout).toMatch(/^etcd +inactive$/m);
   },
 );
 
