@@ -8,6 +8,7 @@ import { afterAll, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
 import { readTutorial } from '../support/tutorial.js';
 import { needs } from '../tools/needs.js';
+import type { RecoveryWindow } from '../worlds/history/archived-cluster.js';
 import { dataDir } from '../worlds/hosts/hosts-world.js';
 import { previousRelease } from '../worlds/incidents/table/older-agents.js';
 import { ClientApplication } from './lab/application.js';
@@ -227,7 +228,15 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
     await shell(`coordinator restore --until ${upgradedRevision} --yes --confirm prod`);
     expect(await value()).toBe('before the rollback');
     await waitForSuccess('coordinator status');
-    await shell(`coordinator restore --until ${before.revision} --yes --confirm prod`);
+    // The point is in an earlier history, which is selected by its snapshot.
+    const windows: RecoveryWindow[] = JSON.parse(
+      await first.must('coordinator', 'snapshot', 'list', '-o', 'json'),
+    ).recoverable;
+    const { snapshot } = windows.find(
+      ({ from, until }) =>
+        Number(from.revision) <= before.revision && before.revision <= Number(until.revision),
+    )!;
+    await shell(`coordinator restore ${snapshot} --until ${before.revision} --yes --confirm prod`);
     expect(await value()).toBe('archived');
     await waitForSuccess('coordinator status');
   }, 900_000);
