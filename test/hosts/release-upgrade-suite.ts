@@ -213,7 +213,7 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
     expect(await etcdPids()).toEqual(pids);
     expect(await snapshots()).toEqual(expect.arrayContaining(kept));
     await expectNoLostWrites();
-    await shell('coordinator events; coordinator audit list; coordinator explain');
+    await shell('coordinator events; coordinator audit list; coordinator explain etcd0');
     expect(await shell('coordinator apply -f cluster.yaml --converge -o json')).toContain('"nothingToDo"');
   }, 900_000);
 
