@@ -1,5 +1,7 @@
 /** One command starts a complete local cluster, and another removes all of it. */
+import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
+import { once } from 'node:events';
 import {
   existsSync,
   mkdirSync,
@@ -380,6 +382,26 @@ describe('demo', () => {
       if (line.includes('replacing the member')) running.kill('SIGINT');
     });
     expectExit(await running.ended, 130, 'interrupted');
+    expect(readdirSync(join(home, 'tmp'))).toEqual([]);
+    expect(processesUsingDir(home)).toEqual([]);
+  });
+
+  test.each([
+    ['under a spinner', 'Enrol'],
+    ['between the spinners', 'killed etcd'],
+  ])('exits 130 and cleans up after Ctrl-C in a terminal %s', async (_when, text) => {
+    const command = `stty cols 120 rows 40; exec '${process.execPath}' '${programPaths.coordinator}' playground demo`;
+    const child = spawn('script', ['-qec', command, '/dev/null'], {
+      env: { ...environment(), PATH: process.env.PATH, TERM: 'xterm' },
+    });
+    const closed = once(child, 'close');
+    let screen = '';
+    child.stdout.on('data', (chunk) => {
+      if (!screen.includes(text) && (screen + chunk).includes(text)) child.stdin.write('\x03');
+      screen += chunk;
+    });
+    expect((await closed)[0], screen).toBe(130);
+    expect(screen).toContain('interrupted; everything was stopped and removed');
     expect(readdirSync(join(home, 'tmp'))).toEqual([]);
     expect(processesUsingDir(home)).toEqual([]);
   });

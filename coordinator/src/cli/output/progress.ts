@@ -74,7 +74,8 @@ const spinnerProgress: Progress = {
           },
         },
       ],
-      { rendererOptions: { showErrorMessage: false }, forceTTY: true },
+      // listr2's own SIGINT listener would exit at once, even during a step that defers the interruption.
+      { rendererOptions: { showErrorMessage: false }, forceTTY: true, registerSignalListeners: false },
     );
     // Redirect the spinner to stderr. listr2 draws on stdout by default, but stdout is reserved for command output.
     await withStdoutOnStderr(() => tasks.run());

@@ -3,6 +3,7 @@
  * find and stop every process that was started.
  */
 import { systemClock } from '@etcd-agent/platform';
+import { exitCodes } from '../../base/failure.js';
 import type { Progress } from '../../base/progress.js';
 
 /**
@@ -17,13 +18,18 @@ export interface Interruption {
   readonly happened: Promise<void>;
 }
 
-/** Installs one-time handlers for SIGINT and SIGTERM. Sending the same signal again terminates the process as usual. */
+/** Traps the first SIGINT or SIGTERM. A second signal exits at once. */
 export function trapInterruptSignals(): Interruption {
   const controller = new AbortController();
   const happened = new Promise<void>((resolve) => {
     controller.signal.addEventListener('abort', () => resolve());
   });
-  for (const name of ['SIGINT', 'SIGTERM'] as const) process.once(name, () => controller.abort());
+  // The listeners must stay, because a library of the spinner kills the process if it finds only its own.
+  for (const name of ['SIGINT', 'SIGTERM'] as const)
+    process.on(name, () => {
+      if (controller.signal.aborted) process.exit(exitCodes.interrupted);
+      controller.abort();
+    });
   return { signal: controller.signal, happened };
 }
 

@@ -8,7 +8,7 @@ import { rerunToResumeAdvice } from '../../base/advice/retry.js';
 import { Cancellation } from '../../base/cancellation.js';
 import type { CommandContext } from '../../base/context.js';
 import { exitCodes, Failure } from '../../base/failure.js';
-import { setNoticeListener } from '../../base/notices.js';
+import { setNoticeListener, showNotice } from '../../base/notices.js';
 import { type CommandDefinition, manualStagesHelpGroup, readOptions } from '../definitions/define.js';
 import { type CliOptions, type CommandName, definitions } from '../definitions/index.js';
 import { outputFormatOption } from '../definitions/shared-options.js';
@@ -74,16 +74,18 @@ function exitOnSignals(
   cancellation: Cancellation,
   message = () => `interrupted; ${rerunToResumeAdvice}`,
 ): void {
+  // A spinner replaces this method, and holds the output back until its phase finishes.
+  const writeNow = process.stderr.write.bind(process.stderr);
   for (const name of ['SIGINT', 'SIGTERM'] as const) {
     process.on(name, () => {
       const response = cancellation.request();
       if (response.kind === 'deferred')
-        process.stderr.write(
-          `\n${response.step}; the command will stop after this step. Press Ctrl-C again to stop immediately.\n`,
+        showNotice(
+          `${response.step}; the command will stop after this step. Press Ctrl-C again to stop immediately.`,
         );
       if (response.kind !== 'now') return;
       const { outage } = cancellation;
-      process.stderr.write(`\n${outage === undefined ? message() : `interrupted; ${outage.describe()}`}\n`);
+      writeNow(`\n${outage === undefined ? message() : `interrupted; ${outage.describe()}`}\n`);
       process.exit(exitCodes.interrupted);
     });
   }
