@@ -7,6 +7,7 @@ import { findEtcdBinary, findTrustedEtcd } from './etcd-binary.js';
 test('--etcd accepts an executable file and rejects its directory', () => {
   expect(findEtcdBinary(process.execPath)).toBe(process.execPath);
   expect(() => findEtcdBinary(dirname(process.execPath))).toThrow('is not an executable file');
+  expect(() => findEtcdBinary(`${process.execPath}-typo`)).toThrow('does not exist');
 });
 
 describe.runIf(process.getuid?.() === 0)("root's playground", () => {
@@ -54,7 +55,7 @@ describe.runIf(process.getuid?.() === 0)("root's playground", () => {
     vi.resetModules();
     const reloaded = await import('./etcd-binary.js');
     await expect(reloaded.findTrustedEtcd(undefined, undefined, '/bin/sh')).rejects.toThrow(
-      'another user can change it',
+      'unless you name it',
     );
     expect(await findTrustedEtcd(undefined, etcd, '/bin/sh')).toBe(etcd);
     vi.stubEnv('ETCD_BIN', etcd);

@@ -1,7 +1,8 @@
 /** Locates the etcd binary for a playground. */
-import { realpathSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { firstChangeableEntry } from '@etcd-agent/platform';
+import { shellQuote } from '../../base/advice/shell-quote.js';
 import { findOnPath, findUnpackedBinary, isExecutable } from '../../base/advice/user-shell.js';
 import { Failure } from '../../base/failure.js';
 import { untrustedBinaryFailure } from '../../operations/install-etcd/local-launcher.js';
@@ -17,7 +18,7 @@ export function findEtcdBinary(flag: string | undefined, previous?: string): str
   if (named !== undefined && named !== '') {
     const path = resolve(named);
     if (isExecutable(path)) return path;
-    throw missing(`${path} is not an executable file`);
+    throw missing(existsSync(path) ? `${path} is not an executable file` : `${path} does not exist`);
   }
   const found = findOnPath('etcd') ?? findUnpackedBinary('etcd');
   // Resolve symlinks now, because a symlink could point to a different etcd version when the playground restarts.
@@ -41,8 +42,15 @@ export async function findTrustedEtcd(
   const tools = ['etcdctl', 'etcdutl'].map((name) => join(dirname(etcd), name));
   for (const binary of [etcd, ...tools].filter(isExecutable)) {
     const entry = await firstChangeableEntry(binary, isNamed ? 'lenient' : 'strict');
-    if (entry !== undefined)
-      throw untrustedBinaryFailure(binary, `another user owns ${entry} or can write to it`);
+    if (entry === undefined) continue;
+    if (!isNamed && (await firstChangeableEntry(binary, 'lenient')) === undefined)
+      throw new Failure({
+        exit: 'refused',
+        what: `root does not run ${binary} unless you name it`,
+        cause: `root does not own ${entry}, or is not the only one who can write to it`,
+        next: `if you trust it, repeat the command with --etcd ${shellQuote(etcd)}`,
+      });
+    throw untrustedBinaryFailure(binary, `another user owns ${entry} or can write to it`);
   }
   return etcd;
 }

@@ -47,7 +47,7 @@ export function untrustedBinaryFailure(binary: string, cause: string): Failure {
     exit: 'refused',
     what: `root does not run ${binary}, because another user can change it`,
     cause,
-    next: `run the command as another user; or, if you trust the binaries, copy them and pass --etcd /opt/etcd-copy/etcd:\ninstall -D -t /opt/etcd-copy ${shellQuote(dirname(binary))}/etcd*`,
+    next: `run the command as another user; or, if you trust the binaries, copy them and name /opt/etcd-copy/etcd in --etcd or ETCD_BIN:\ninstall -D -t /opt/etcd-copy ${shellQuote(dirname(binary))}/etcd*`,
   });
 }
 

@@ -51,6 +51,10 @@ export async function playgroundUpHandler(
   const keep = before !== undefined;
   const interruption = trapInterruptSignals();
   const etcd = await findTrustedEtcd(flags.etcd, before?.etcd);
+  if (before !== undefined && etcd !== before.etcd && flags.etcd === undefined)
+    context.terminal.show(
+      `warning: ${before.etcd} is gone, so ${etcd} is used; select another with --etcd PATH`,
+    );
   if (before !== undefined && etcd !== before.etcd && (await runningAgents(before)).size > 0)
     context.terminal.show(
       `the running agents keep their etcd binary; to use ${etcd}, first run: ${playgroundCommand('down --keep', dir)}`,
