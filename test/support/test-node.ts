@@ -125,7 +125,7 @@ export class TestNode {
         if (!isRunning(pid)) throw new Error(`the agent of ${this.name} exited:\n${this.agentLog()}`);
         return acceptsConnections(this.listensOn, this.ports.agent, 1_000);
       },
-      30_000,
+      120_000,
     );
     return pid;
   }
