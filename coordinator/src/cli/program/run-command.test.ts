@@ -70,9 +70,9 @@ it.each([
   ['data top', /^\ninterrupted\n$/],
   ['member replace etcd0', /the agent finishes it\nnext: .* --state \/nonexistent status\n$/],
 ])('Ctrl-C during "%s" prints advice that is safe to follow', async (line, expected) => {
+  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   await optionsOf(line);
   const [, interrupt] = vi.mocked(process.on).mock.calls.find(([event]) => event === 'SIGINT')!;
-  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   const exit = vi.spyOn(process, 'exit').mockReturnValue(undefined as never);
   interrupt();
   expect(write.mock.lastCall![0]).toMatch(expected);
