@@ -9,12 +9,11 @@ const columnsMin = 40;
 
 /** @param detail without a spinner, `brief` prints only each phase's title */
 export function createProgressReporter(detail: 'full' | 'brief' = 'full'): Progress {
-  const environment = process.env;
+  const { NO_COLOR, TERM } = process.env;
   const { isTTY, columns } = process.stderr;
   // Use plain output if no terminal width is reported, as on a serial console or under script(1). Otherwise, the
   // spinner would print one character per line.
-  const plain =
-    !isTTY || !(columns >= columnsMin) || environment.NO_COLOR !== undefined || environment.TERM === 'dumb';
+  const plain = !isTTY || !(columns >= columnsMin) || NO_COLOR !== undefined || TERM === 'dumb';
   if (!plain) return spinnerProgress;
   return detail === 'brief' ? briefProgress : plainProgress;
 }
