@@ -188,7 +188,7 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
 
   test("the changelog's commands roll back every package, and etcd keeps running", async () => {
     application = new ClientApplication(lab);
-    upgradedRevision = await archive('before the rollback');
+    upgradedRevision = await archive('before-rollback');
     await waitForSuccess('coordinator status');
     const pids = await etcdPids();
     const kept = await snapshots();
@@ -226,7 +226,7 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
   test('the previous release restores points from before the rollback and from before the upgrade', async () => {
     const value = () => etcdctl('get /app/key --print-value-only');
     await shell(`coordinator restore --until ${upgradedRevision} --yes --confirm prod`);
-    expect(await value()).toBe('before the rollback');
+    expect(await value()).toBe('before-rollback');
     await waitForSuccess('coordinator status');
     // The point is in an earlier history, which is selected by its snapshot.
     const windows: RecoveryWindow[] = JSON.parse(
