@@ -13,7 +13,7 @@ import {
 import { basename, join } from 'node:path';
 import { connectEtcd, type EtcdAdmin } from '@etcd-agent/etcd';
 import type { AgentEvent } from '@etcd-agent/protocol';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, type TestContext, test } from 'vitest';
 import {
   defaultEtcdVersion,
   type EtcdVersion,
@@ -25,7 +25,9 @@ import {
 } from '../support/index.js';
 import { kill } from '../support/process-table.js';
 import type { TestNode } from '../support/test-node.js';
+import { isRecordedAsServing } from '../worlds/loopback/agent-record.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
+import { skipUnlessPermitted, slowDisk } from '../worlds/loopback/slowness.js';
 import { StreamClient } from '../worlds/loopback/stream-client.js';
 import { BackgroundWriter } from '../worlds/loopback/writer.js';
 
@@ -149,11 +151,31 @@ async function expectOfflineDefrag(): Promise<void> {
   expect(events.filter(({ rule, kind }) => rule === 'startEtcd' || kind === 'failed')).toEqual([]);
 }
 
+const manualDefragTitle =
+  "another program's long defragmentation finishes, and status lists it as the cause of an outage";
+
+async function expectManualDefragListed({ skip }: TestContext): Promise<void> {
+  skipUnlessPermitted('slowDisk', skip);
+  const node = cluster.node('etcd2');
+  const haveEnded = () => cluster.nodes.every(isRecordedAsServing);
+  await waitFor('the end of the earlier outages', haveEnded, waitMs, 500);
+  const pids = cluster.etcdPids();
+  // Slow page writes stand in for a large database.
+  const clearFault = await slowDisk(node, 1_000, 'pwrite64');
+  await admins[2]!.defragment(waitMs).finally(clearFault);
+  await waitFor('the end of the outage', haveEnded, waitMs, 500);
+  const { outages } = JSON.parse((await cluster.coordinator(['status', '-o', 'json'])).stdout);
+  expect(outages).toContainEqual(expect.objectContaining({ cause: 'defrag', members: [node.name] }));
+  expect(cluster.etcdPids()).toEqual(pids);
+}
+
 describe(`etcd ${etcdVersions[0]}`, { tags: 'extended' }, () => {
   beforeAll(() => start(etcdVersions[0]!));
   afterAll(close);
 
   test('defrag works offline with etcdctl', expectOfflineDefrag);
+
+  test(manualDefragTitle, expectManualDefragListed);
 });
 
 describe(`etcd ${defaultEtcdVersion}`, () => {
@@ -233,6 +255,8 @@ describe(`etcd ${defaultEtcdVersion}`, () => {
     kill(pid, 'SIGCONT');
     await expectIntact();
   });
+
+  test(manualDefragTitle, { tags: 'extended' }, expectManualDefragListed);
 
   test('if offline defragmentation fails, the member is restarted, and the next defrag runs online', {
     tags: 'extended',

@@ -12,6 +12,8 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
+import type { ListedOutage } from '../worlds/hosts/listed-outages.js';
+import { isRecordedAsServing } from '../worlds/loopback/agent-record.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 
 type Node = TestCluster['nodes'][number];
@@ -135,6 +137,12 @@ async function followStatus(): Promise<void> {
     await cluster.must(command[0] === 'compact' ? [...command, '--yes'] : command);
 }
 
+async function isAlarmListed(): Promise<boolean> {
+  const { stdout } = await cluster.coordinator(['status', '-o', 'json']);
+  const outages: ListedOutage[] = JSON.parse(stdout).outages;
+  return outages.some(({ scope, cause }) => scope === 'cluster' && cause === 'alarm');
+}
+
 async function untilHealthy(admin: EtcdAdmin): Promise<void> {
   await waitFor(
     'a member that serves',
@@ -147,7 +155,10 @@ async function untilHealthy(admin: EtcdAdmin): Promise<void> {
 describe('a NOSPACE alarm without automatic maintenance', () => {
   test('with a host dead, the commands that status suggests restore writes, and that member can be defragmented when it returns', async () => {
     const dead = cluster.nodes[2]!;
+    await waitFor('the first polls', () => cluster.nodes.every(isRecordedAsServing), waitMs);
     await fillMember(admins[2]!);
+    if (!cluster.binaries.version.startsWith('3.3.'))
+      await waitFor('status to list the alarm as an outage', isAlarmListed, waitMs, 500);
     await killHost(dead);
     await untilHealthy(admins[0]!);
     await followStatus();

@@ -72,3 +72,9 @@ export function listQuarantinedDirs(node: TestNode): string[] {
     : [];
   return [...siblings, ...inside];
 }
+
+/** Whether the agent has seen its member serve, and has no open outage. Only then does a fault begin a new one. */
+export function isRecordedAsServing(node: TestNode): boolean {
+  const { servedMs, open } = JSON.parse(node.read('agent', 'outages.json') ?? '{}');
+  return servedMs !== undefined && open.length === 0;
+}

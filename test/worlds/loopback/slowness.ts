@@ -17,10 +17,13 @@ type Target = Pick<TestNode, 'name' | 'etcdPid'>;
 /** How long a starved or suspended etcd may run between two stalls. */
 const runMs = 30;
 
-/** Delays every `fdatasync` and `fsync` of the node's etcd by `delayMs`. */
-export async function slowDisk(node: Target, delayMs: number): Promise<ClearFault> {
+/** Delays each of the system `calls` of the node's etcd by `delayMs`. */
+export async function slowDisk(
+  node: Target,
+  delayMs: number,
+  calls: string = 'fdatasync,fsync',
+): Promise<ClearFault> {
   const pid = pidOf(node);
-  const calls = 'fdatasync,fsync';
   const inject = `inject=${calls}:delay_enter=${delayMs * 1_000}`;
   const args = ['-f', '-p', `${pid}`, '-o', '/dev/null', '-e', `trace=${calls}`, '-e', inject];
   const { command, env } = straceCommand();
