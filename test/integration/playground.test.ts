@@ -1,7 +1,5 @@
 /** One command starts a complete local cluster, and another removes all of it. */
-import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { once } from 'node:events';
 import {
   existsSync,
   mkdirSync,
@@ -28,6 +26,7 @@ import {
   startProgram,
   waitFor,
 } from '../support/index.js';
+import { interruptInTerminal } from '../support/terminal.js';
 
 const { etcd, etcdctl } = etcdBinaries(defaultEtcdVersion);
 let home: string;
@@ -387,20 +386,11 @@ describe('demo', () => {
   });
 
   test.each([
-    ['under a spinner', 'Enrol'],
-    ['between the spinners', 'killed etcd'],
-  ])('exits 130 and cleans up after Ctrl-C in a terminal %s', async (_when, text) => {
-    const command = `stty cols 120 rows 40; exec '${process.execPath}' '${programPaths.coordinator}' playground demo`;
-    const child = spawn('script', ['-qec', command, '/dev/null'], {
-      env: { ...environment(), PATH: process.env.PATH, TERM: 'xterm' },
-    });
-    const closed = once(child, 'close');
-    let screen = '';
-    child.stdout.on('data', (chunk) => {
-      if (!screen.includes(text) && (screen + chunk).includes(text)) child.stdin.write('\x03');
-      screen += chunk;
-    });
-    expect((await closed)[0], screen).toBe(130);
+    ['under a spinner', /Enrol/],
+    ['between the spinners', /killed etcd/],
+  ])('exits 130 and cleans up after Ctrl-C in a terminal %s', async (_when, trigger) => {
+    const { code, screen } = await interruptInTerminal(['playground', 'demo'], trigger, environment());
+    expect(code, screen).toBe(130);
     expect(screen).toContain('interrupted; everything was stopped and removed');
     expect(readdirSync(join(home, 'tmp'))).toEqual([]);
     expect(processesUsingDir(home)).toEqual([]);

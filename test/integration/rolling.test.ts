@@ -12,6 +12,7 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
+import { interruptInTerminal } from '../support/terminal.js';
 import { needs } from '../tools/needs.js';
 import { eventLines } from '../worlds/loopback/agent-record.js';
 import { etcdctl } from '../worlds/loopback/etcd-access.js';
@@ -138,6 +139,19 @@ describe('a running three-member cluster', () => {
     expect(untouched.etcdPid()).toBe(pid);
     kill(failing.etcdPid()!, 'SIGCONT');
     await world.waitUntilHealthy(60_000);
+  });
+
+  test("in a terminal, Ctrl-C stops a rolling restart only after the current member's restart", {
+    tags: 'extended',
+  }, async () => {
+    const { cluster } = world;
+    const before = cluster.etcdPids();
+    const args = ['--state', cluster.stateDir, 'restart', '--pending', '--yes'];
+    const { code, screen } = await interruptInTerminal(args, /Restart etcd\d/);
+    expect(code, screen).toBe(130);
+    expect(screen).toMatch(/interrupted; members left to restart: \w+, \w+/);
+    expect(world.nodes.filter((node) => node.etcdPid() !== before[node.name])).toHaveLength(1);
+    expect(await pending()).toHaveLength(2);
   });
 
   test('restart --pending completes the change', async () => {
