@@ -1,6 +1,7 @@
 /**
  * Creates a cluster with the packages that the previous release builds, and replays the upgrade and rollback steps of
- * CHANGELOG.md while an application writes. Two hosts use the .deb, and the third identifies as EL and uses the .rpm. The tests run in order.
+ * CHANGELOG.md while an application writes. Two hosts use the .deb, and the third identifies as EL and uses the .rpm.
+ * The tests run in order.
  */
 import { copyFileSync, cpSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -203,6 +204,9 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
       await replayShellBlock(host, isEl ? `${dnfCommand} --releasever=8` : agent!);
     }
     await shell(coordinator!);
+    const el = lab.host('etcd2');
+    await replayShellBlock(el, `${dnfCommand!.replace('etcd-agent', 'etcd-coordinator')} --releasever=8`);
+    expect(await el.must('coordinator', '--version')).toBe(version);
 
     await waitForSuccess('coordinator status');
     expect(await first.must('coordinator', '--version')).toBe(version);
