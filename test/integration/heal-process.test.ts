@@ -58,6 +58,7 @@ async function expectRestartAfterHang(hungRole: 'leader' | 'follower'): Promise<
   const node = hungRole === 'leader' ? leader! : follower!;
   const { events } = await roundWithoutRepair(() => suspendEtcd(node));
   expect(events[node.name]!.join('\n')).toContain('done unhang restartEtcd');
+  expect((await world.cluster.coordinator(['explain', node.name])).stdout).not.toContain('etcd crashed');
 }
 
 // Older versions retain 5,000 log entries for a joining member, so they would send no snapshot here.

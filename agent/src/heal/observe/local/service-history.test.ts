@@ -53,6 +53,17 @@ it('a stop that has to kill etcd does not count as a second crash', async () => 
   expect(history.exitsAndCrashes().crashes.recent).toBe(1);
 });
 
+it("the agent's restart of a hung etcd is not a crash, but the next exit is", async () => {
+  const { host, spec } = new FakeNode();
+  const history = new ServiceHistory(host);
+  await history.observe({ kind: 'active', pid: 1 }, spec, 0);
+  history.noteRestart();
+  await history.observe({ kind: 'active', pid: 2, exitsInARow: 1 }, spec, 1);
+  expect(history.exitsAndCrashes().crashes.recent).toBe(0);
+  await history.observe({ kind: 'active', pid: 3, exitsInARow: 2 }, spec, 2);
+  expect(history.exitsAndCrashes().crashes.recent).toBe(1);
+});
+
 it('a start is shared only from the request until that process is active', async () => {
   const { host, spec } = new FakeNode('systemd');
   const history = new ServiceHistory(host);

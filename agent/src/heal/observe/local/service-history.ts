@@ -24,6 +24,8 @@ export class ServiceHistory {
   private crashes = noCrashes;
   /** When this agent noticed each recent crash. Unlike `crashes`, this survives a recovery. */
   private crashTimes: number[] = [];
+  /** The unresponsive process that the agent last killed. The service manager counts that exit as a crash. */
+  private killedPid: number | undefined;
 
   /** When etcd last served, on the wall clock. */
   private servedMs = 0;
@@ -44,7 +46,7 @@ export class ServiceHistory {
     // An explicit start resets `exitsInARow`, so a planned restart does not count.
     const hasExited = this.state?.pid !== undefined && this.state.pid !== pid;
     // A stop does not reset it, and leaves the unit failed if etcd has to be killed.
-    const wasStopped = this.state?.kind === 'deactivating';
+    const wasStopped = this.state?.kind === 'deactivating' || this.state?.pid === this.killedPid;
     if (hasExited && !wasStopped && 'exitsInARow' in state && (state.exitsInARow ?? 0) > 0)
       this.crashTimes.push(nowMs);
     if (pid === undefined || pid !== this.state?.pid) this.exits = (await services.exits?.()) ?? [];
@@ -122,6 +124,7 @@ export class ServiceHistory {
   /** Records that an unresponsive etcd was restarted. */
   noteRestart(): void {
     this.ineffectiveRestarts += 1;
+    this.killedPid = this.state?.pid;
   }
 
   forgetData(): Promise<void> {
