@@ -370,7 +370,7 @@ describe('a running but unresponsive etcd', () => {
     ] as const;
     expectWaiting(
       observed({ ...unresponsiveFor(11_000), peers: [peer(0, { sights: [...reachability] }), peer(1)] }),
-      /etcd0 reports this member as healthy/,
+      /etcd0 found it healthy at its last poll; if this continues/,
     );
   });
 

@@ -150,7 +150,7 @@ export function restartHungEtcdRule(observed: ObservedState): HealOutcome {
     );
   if (witness !== undefined)
     return waits(
-      `${witness.node} reports this member as healthy, so check the connection from this agent to etcd`,
+      `${witness.node} found it healthy at its last poll; if this continues, check the connection from this agent to etcd`,
     );
   if (observed.data.busy !== '') return waits(`its database is busy (${observed.data.busy})`);
   if ((localNode.ioPressure ?? 0) > ioPressureMax)

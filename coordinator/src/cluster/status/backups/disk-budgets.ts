@@ -5,7 +5,7 @@ export type DiskBudgetRow = { readonly node: string } & DiskBudgetView;
 
 const reasons = {
   latestRepair: 'until the next repair',
-  operator: "until you delete it; restore undo needs the last restore's",
+  operator: "until you delete it; restore undo needs the last restore's copy",
 } as const;
 
 export function quarantineLines(budgets: readonly DiskBudgetRow[]): string[] {
