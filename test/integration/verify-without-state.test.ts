@@ -130,7 +130,8 @@ test.each([
   ['backup.db --until 5', 'no coordinator state'],
   ['latest', 'no coordinator state'],
   ['backup.db --until 5 --etcd etcd', '--etcd applies only'],
-  ['backup.db --etcd mistyped', 'not an executable'],
+  ['backup.db --etcd mistyped', 'mistyped does not exist'],
+  ['backup.db --etcd backup.db', 'not an executable'],
   ['mistyped.db', 'no such file'],
 ])('snapshot verify %s is a usage error', async (args, message) => {
   expectExit(await verify(args.split(' ')), 2, message);
