@@ -10,6 +10,7 @@ import {
   GrpcError,
   grpcStatus,
   grpcUnavailableError,
+  leaveParser,
   messagePrefixBytes,
   openSession,
   ResponseTooLarge,
@@ -114,6 +115,7 @@ export function openGrpcConnection({
       } finally {
         clearTimeout(timer);
         inFlight.delete(fail);
+        await leaveParser();
         stream.destroy();
       }
     },

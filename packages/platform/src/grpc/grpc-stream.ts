@@ -8,6 +8,7 @@ import {
   GrpcError,
   grpcStatus,
   grpcUnavailableError,
+  leaveParser,
   messagePrefixBytes,
   openSession,
   readTrailers,
@@ -42,7 +43,8 @@ const pauseMs = 50;
 export async function* grpcStream(call: GrpcCall, signal?: AbortSignal): AsyncGenerator<Uint8Array[]> {
   const session = openSession(call.endpoint, { ca: call.ca, cert: call.cert, key: call.key });
   const lost = watchSessionFailure(session);
-  const abort = () => session.destroy();
+  const close = () => leaveParser().then(() => session.destroy());
+  const abort = () => void close();
   signal?.addEventListener('abort', abort);
   try {
     if (signal?.aborted === true) throw grpcUnavailableError('aborted');
@@ -53,7 +55,7 @@ export async function* grpcStream(call: GrpcCall, signal?: AbortSignal): AsyncGe
     assertGrpcOk(headers);
   } finally {
     signal?.removeEventListener('abort', abort);
-    session.destroy();
+    await close();
   }
 }
 

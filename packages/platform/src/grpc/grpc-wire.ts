@@ -7,6 +7,7 @@ import {
   type OutgoingHttpHeaders,
   type SecureClientSessionOptions,
 } from 'node:http2';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 
 /** Message prefix: a one-byte compression flag and a four-byte length. */
 export const messagePrefixBytes = 5;
@@ -22,6 +23,14 @@ export function openSession(endpoint: string, options: SecureClientSessionOption
     if (!session.destroyed) session.setLocalWindowSize(windowBytes);
   });
   return session;
+}
+
+/**
+ * Code that awaits a response resumes while Node's native HTTP/2 parser is still processing that frame. Destroying the
+ * session there can free a stream that the parser then uses, which corrupts the heap. Await this first.
+ */
+export function leaveParser(): Promise<void> {
+  return nextTurn();
 }
 
 /** Sends one framed gRPC request. `headers` are added to the standard headers. */
