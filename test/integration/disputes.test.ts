@@ -81,7 +81,8 @@ test('a follower that gets a raft snapshot while its agent is down has no vote',
   await world.waitUntilHealthy(waitMs);
   await copy.startAgent();
   await until("the copy's verdict", () => copy.read('agent', 'dispute.json') !== undefined);
-  const explanation = await explain(/etcd1 may be a copy.*member move-leader/s);
+  // An agent that compared while the copy was suspended omits it from the choices until its next comparison.
+  const explanation = await explain(/etcd1 may be a copy.*of etcd1 and etcd2: [^\n]*member move-leader/s);
   await world.makeLeader(correct);
   await paste(explanation, `to keep the data of ${copy.name} and ${source.name}`);
   await expectSettled('lag', 'Value-of-lag');
