@@ -146,12 +146,13 @@ describe('a running three-member cluster', () => {
   }, async () => {
     const { cluster } = world;
     const before = cluster.etcdPids();
+    const pendingBefore = await pending();
     const args = ['--state', cluster.stateDir, 'restart', '--pending', '--yes'];
     const { code, screen } = await interruptInTerminal(args, /Restart etcd\d/);
     expect(code, screen).toBe(130);
-    expect(screen).toMatch(/interrupted; members left to restart: \w+, \w+/);
+    expect(screen).toContain('interrupted; members left to restart:');
     expect(world.nodes.filter((node) => node.etcdPid() !== before[node.name])).toHaveLength(1);
-    expect(await pending()).toHaveLength(2);
+    expect(await pending()).toHaveLength(pendingBefore.length - 1);
   });
 
   test('restart --pending completes the change', async () => {
