@@ -5,6 +5,7 @@ import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it, onTestFinished } from 'vitest';
+import { runProgram } from '../process/run-program.js';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { openGrpcClient } from './grpc-client.js';
 
@@ -168,4 +169,28 @@ it('an open connection does not keep earlier responses in memory', async () => {
     return first.deref() === undefined;
   };
   await expect.poll(isCollected, { timeout: 20_000 }).toBe(true);
+});
+
+it('closing a client right after a response, with another call in flight, does not corrupt the heap', async () => {
+  const respond = respondWith(message(Buffer.alloc(9)), ok);
+  const endpoint = await serve(
+    (stream) => stream.id !== 1 && stream.resume().on('end', () => respond(stream)),
+  );
+  const script = `
+    import { openGrpcClient } from '${new URL('../../dist/grpc/grpc-client.js', import.meta.url)}';
+    for (let round = 0; round < 100; round++) {
+      const client = openGrpcClient({ endpoint: '${endpoint}' });
+      const call = () => client.call('/a.B/C', new Uint8Array(0), 60_000);
+      call().catch(() => {});
+      await call();
+      await call();
+      client.close();
+    }`;
+  // With these settings, glibc soon notices a write to freed memory.
+  const env = { GLIBC_TUNABLES: 'glibc.malloc.tcache_count=0:glibc.malloc.perturb=165' };
+  const args = ['--input-type=module', '--eval', script];
+  expect(await runProgram(process.execPath, args, { env, timeoutMs: 120_000 })).toMatchObject({
+    code: 0,
+    stderr: '',
+  });
 });
