@@ -19,7 +19,6 @@ import type { EndpointObservation } from '../../heal/observe/cluster/observe-clu
 import type { ObservedState } from '../../heal/plan/observed-state.js';
 import type { HealStep } from '../../heal/plan/step.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { Loop } from '../../host/loop.js';
 import { StateFile } from '../../host/state/state-file.js';
 import { ownSample, type Probe, peerProbes } from './plan/outage-sample.js';
 import { type Interval, OwnOutages } from './plan/own-outages.js';
@@ -40,7 +39,8 @@ const outageMemorySchema: z.ZodType<OutageMemory> = z.object({
 });
 
 export class OutageRecorder {
-  private readonly loop = new Loop();
+  /** Not a `Loop`, whose abortable sleep is too costly to repeat every second in an idle agent. */
+  private readonly stallTimer = setInterval(() => this.sampleStalls(), stallSampleMs).unref();
   private readonly stalls = new StallSampler();
   private own: OwnOutages | undefined;
   private peers = new PeerOutages([]);
@@ -61,23 +61,17 @@ export class OutageRecorder {
   ) {}
 
   static async start(host: AgentHost, healer: Healer): Promise<OutageRecorder> {
-    const { files, paths, clock, log } = host;
+    const { files, paths } = host;
     const file = new StateFile(files, paths.outages, {
       schema: outageMemorySchema,
       onDamage: 'absent',
       onReadError: 'absent',
     });
-    const recorder = new OutageRecorder(host, healer, file, await readBoot(host), await file.read());
-    recorder.loop.start(clock, {
-      iterate: async () => recorder.sampleStalls(),
-      delayMs: () => stallSampleMs,
-      onError: (error) => log.debug({ err: error }, 'cannot check for a stall'),
-    });
-    return recorder;
+    return new OutageRecorder(host, healer, file, await readBoot(host), await file.read());
   }
 
   async close(): Promise<void> {
-    await this.loop.close();
+    clearInterval(this.stallTimer);
     if (this.own !== undefined) this.save({ work: this.workSince(this.healer.nowMs) });
     await this.saving;
   }
@@ -193,8 +187,12 @@ export class OutageRecorder {
 
   private sampleStalls(): void {
     const { servingPid, nowMs } = this.healer;
-    if (this.own !== undefined && servingPid !== undefined)
+    if (this.own === undefined || servingPid === undefined) return;
+    try {
       this.record(this.stalls.sample(this.own, servingPid, nowMs));
+    } catch (error) {
+      this.host.log.debug({ err: error }, 'cannot check for a stall');
+    }
   }
 
   private record(interval: Interval | undefined): void {
