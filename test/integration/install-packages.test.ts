@@ -17,8 +17,7 @@ const systems = {
 const mockSsh = `#!/bin/sh
 here=$(dirname "$0")
 while [ "$1" != -- ]; do shift; done
-script=$(head -n 1 | cut -d '(' -f 1)
-cat >/dev/null
+script=$(grep '^[a-z_]*() {' | cut -d '(' -f 1)
 echo "$script" >>"$here/calls"
 case $script in
   probe_host) cat "$here/$2" ;;

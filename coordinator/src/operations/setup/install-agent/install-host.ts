@@ -3,7 +3,6 @@
  * installed, because only the agent can report whether the host is already enrolled. Every step is idempotent.
  */
 
-import type { ProgramResult } from '@etcd-agent/platform';
 import { manualInstallAdvice } from '../../../base/advice/refusals.js';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import type { Remedy } from '../../../base/failure.js';
@@ -14,7 +13,7 @@ import { desiredHostStateFor, joinTokenFor } from './desired-state.js';
 import { type AgentInstallPlan, type AgentInstallStep, planAgentInstall } from './plan/plan.js';
 import { type HostProbe, parseHostProbe } from './plan/probe.js';
 import { packageSignatureAdvice } from './plan/signature.js';
-import { manualSshCommand, runSshCall, type SshCall } from './ssh.js';
+import { manualSshCommand, remoteOutput, runSshCall, type SshCall } from './ssh.js';
 import { sshFailure } from './ssh-failure.js';
 import { diagnoseUnreachableAgent, waitForInstalledAgent } from './wait-for-agent.js';
 
@@ -57,12 +56,12 @@ export async function probeHost(
   target: InstallTarget,
   context: Pick<AgentInstallContext, 'settings' | 'signal'>,
 ): Promise<{ readonly probe: HostProbe; readonly output: string }> {
-  const { stdout } = await call(
+  const output = await call(
     target,
     context,
     buildHostSshCalls(target.host, context.settings, '', false).probe(),
   );
-  const reading = parseHostProbe(stdout);
+  const reading = parseHostProbe(output);
   if (reading.kind === 'unreadable') {
     throw new Failure({
       exit: 'failed',
@@ -72,7 +71,7 @@ export async function probeHost(
       next: `pass --user NAME with an account that has a shell, ${manualInstallAdvice}`,
     });
   }
-  return { probe: reading.probe, output: stdout };
+  return { probe: reading.probe, output };
 }
 
 /** Runs the installation steps on one host. Errors are returned in the outcome rather than thrown. */
@@ -213,18 +212,18 @@ class HostInstallation {
 
   private async createUploadDir(calls: HostSshCalls): Promise<string> {
     if (this.uploadDir !== undefined) return this.uploadDir.directory;
-    const { stdout } = await call(
+    const output = await call(
       this.target,
       this.context,
       calls.createUploadDir(),
       'failed to create the upload directory for the package',
     );
-    const directory = /^directory (\/var\/tmp\/etcd-agent-install\.[0-9a-f]+\.\w+)$/m.exec(stdout)?.[1];
+    const directory = /^directory (\/var\/tmp\/etcd-agent-install\.[0-9a-f]+\.\w+)$/m.exec(output)?.[1];
     if (directory === undefined) {
       throw new Failure({
         exit: 'failed',
         what: `failed to create the upload directory on ${this.target.nodeAddress.name}`,
-        where: lastLines(stdout),
+        where: lastLines(output),
         ...remoteFailureAdvice({ node: this.target.nodeAddress.name }),
       });
     }
@@ -240,8 +239,8 @@ class HostInstallation {
       return;
     }
     if (result.kind === 'failed' || context.signal.aborted) throw result.failure;
-    const { stdout } = await call(target, context, calls.diagnose()).catch(() => ({ stdout: '' }));
-    throw diagnoseUnreachableAgent(target.nodeAddress, stdout, result.refused);
+    const output = await call(target, context, calls.diagnose()).catch(() => '');
+    throw diagnoseUnreachableAgent(target.nodeAddress, output, result.refused);
   }
 }
 
@@ -255,8 +254,8 @@ const stepLabels: Readonly<Record<AgentInstallStep['kind'], string>> = {
 };
 
 /**
- * Runs an ssh or scp command and throws Failure on error. `whatFailed` is the message to use if the remote command
- * fails.
+ * Runs a remote command and returns its output. Throws Failure on error. `whatFailed` is the message to use if the
+ * remote command fails.
  */
 async function call(
   { nodeAddress, host }: InstallTarget,
@@ -264,14 +263,14 @@ async function call(
   what: SshCall,
   whatFailed = 'a command failed',
   joinToken = '',
-): Promise<ProgramResult> {
+): Promise<string> {
   const result = await runSshCall(what, joinToken, signal);
   if (signal.aborted) throw interrupted();
   const sshTarget = { node: nodeAddress.name, host, byHand: manualSshCommand(host, settings) };
   const failure = sshFailure(sshTarget, what.program, result);
   if (failure !== undefined) throw failure;
-  if (result.kind === 'exited' && result.code === 0) return result;
-  const output = `${result.stdout}\n${result.stderr}`;
+  const output = remoteOutput(result);
+  if (result.kind === 'exited' && result.code === 0) return output;
   throw new Failure({
     exit: 'failed',
     what: `${nodeAddress.name}: ${whatFailed}`,

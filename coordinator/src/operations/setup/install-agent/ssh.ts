@@ -34,6 +34,10 @@ export interface SshCall {
   readonly msMax: number;
 }
 
+/** A script prints this line first, so that its output can be separated from that of the account's login scripts. */
+const outputMarker = 'etcd-agent-output';
+const scriptPreamble = `exec 2>&1; echo ${outputMarker}\n`;
+
 /** Builds the ssh command that runs one of the scripts in scripts.ts on the host. */
 export function sshScriptCall(
   host: SshHost,
@@ -46,7 +50,7 @@ export function sshScriptCall(
   },
 ): SshCall {
   const words = [...(script.before ?? []), 'sh', '-s', '--', ...(script.words ?? [])];
-  return sshCall(host, settings, words, { kind: 'script', text: script.text }, script.msMax);
+  return sshCall(host, settings, words, { kind: 'script', text: scriptPreamble + script.text }, script.msMax);
 }
 
 export function sshCall(
@@ -80,6 +84,10 @@ function commonArguments({ options, configFile, user }: SshSettings): string[] {
     ...options,
     // Enforce host key checking even if the operator's ssh configuration file disables it.
     'StrictHostKeyChecking=yes',
+    // Omit the server's login banner, but not ssh's errors.
+    'LogLevel=ERROR',
+    // ssh refuses to run our command if the operator's configuration names another.
+    'RemoteCommand=none',
     'ConnectTimeout=10',
     // Detect a dead connection within 30 seconds, even during package installation.
     'ServerAliveInterval=10',
@@ -113,6 +121,13 @@ export function runSshCall(
 ): Promise<ProgramResult> {
   const text = input.kind === 'script' ? input.text : input.kind === 'joinToken' ? `${joinToken}\n` : '';
   return runProgram(program, args, { timeoutMs: msMax, env: ownEnvironment(), input: text, signal });
+}
+
+/** Returns what the remote command printed. If it is a script that has started, login output is omitted. */
+export function remoteOutput({ stdout, stderr }: ProgramResult): string {
+  const markerLine = `${outputMarker}\n`;
+  const at = stdout.indexOf(markerLine);
+  return at === -1 ? `${stdout}\n${stderr}` : stdout.slice(at + markerLine.length);
 }
 
 /**
