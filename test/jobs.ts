@@ -125,6 +125,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/data-safety.test.ts': 210,
   'test/hosts/dependents.test.ts': 150,
   'test/hosts/el-glibc.test.ts': 20,
+  'test/hosts/el-profile.test.ts': 40,
   'test/hosts/etcd-install.test.ts': 80,
   'test/hosts/habits.test.ts': 250,
   'test/hosts/healing.test.ts': 140,

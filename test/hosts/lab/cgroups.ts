@@ -1,6 +1,9 @@
 /**
  * One control group per host. systemd treats the group that it starts in as its root, so hosts would otherwise share
  * one tree, and a unit on one host would contain the processes of the same unit on the others.
+ *
+ * A host with cgroup v1 also runs in its group of the unified hierarchy, which freezes and kills it. systemd-nspawn
+ * creates a group with the same path in the `name=systemd` hierarchy, and mounts the v1 controllers read-only.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -37,6 +40,7 @@ export async function whileFrozen<T>(host: HostName, during: () => Promise<T>): 
 
 /** Kills the remaining processes of all hosts and removes the groups. Does nothing if the hierarchy is not mounted. */
 export async function removeCgroups(of: LabSlot): Promise<void> {
+  if (!existsSync(hierarchyOf(of))) return;
   for (const host of fiveHostNames) {
     const group = cgroupOf(host, of);
     if (!existsSync(group)) continue;
@@ -46,6 +50,28 @@ export async function removeCgroups(of: LabSlot): Promise<void> {
     await waitForState(group, 'populated 0');
     removeTree(group);
   }
+  await removeV1Cgroups(of);
+}
+
+/** The arguments of `mount` for the hierarchy in which systemd tracks processes with cgroup v1. */
+export const v1MountArguments = ['-t', 'cgroup', '-o', 'none,name=systemd', 'cgroup'];
+
+/** A machine with only cgroup v2 has no such hierarchy until a host needs it. */
+export function hasV1Hierarchy(): boolean {
+  return readFileSync('/proc/self/cgroup', 'utf8').includes(':name=systemd:');
+}
+
+async function removeV1Cgroups(of: LabSlot): Promise<void> {
+  if (!hasV1Hierarchy()) return;
+  const hierarchy = join(of.runDir, 'cgroup-v1');
+  mkdirSync(hierarchy, { recursive: true });
+  // A killed run may have left it mounted.
+  if (!existsSync(join(hierarchy, 'cgroup.procs'))) await mustRun('mount', [...v1MountArguments, hierarchy]);
+  for (const host of fiveHostNames) {
+    const group = join(hierarchy, networkNamespaceOf(host, of));
+    if (existsSync(group)) removeTree(group);
+  }
+  await mustRun('umount', [hierarchy]);
 }
 
 async function waitForState(group: string, state: string): Promise<void> {

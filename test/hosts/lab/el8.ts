@@ -1,7 +1,7 @@
 /**
  * Makes a Debian host with rpm and dnf look like EL 8 to packages and to the agent: its name, its presets, the
  * capabilities of its base packages and a local repository. The etcd package imitates that of CentOS 7, the last
- * release to ship one.
+ * release to ship one. el-profile.ts adds EL 8's behavior at run time.
  */
 import { copyFileSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';

@@ -62,6 +62,10 @@ export interface HostSoftware {
   readonly checkout: 'program' | 'aside' | 'no';
   /** Defaults to the lab's release. */
   readonly release?: DebianRelease;
+  /** Defaults to `v2`. */
+  readonly cgroups?: 'v1' | 'v2';
+  /** Changes a fresh disk after the suite has prepared it. */
+  readonly customize?: (host: LabHost) => void;
 }
 
 /** Runs the agent from this checkout, so changes take effect without building a package. */
@@ -143,6 +147,7 @@ export class LabHost {
     if (this.software.checkout === 'program')
       symlinkSync(`${checkoutInHost}/agent/bin/etcd-agent.js`, this.path('/usr/bin/etcd-agent'));
     this.prepare(this);
+    this.software.customize?.(this);
   }
 
   plantForeignFiles(): void {
@@ -183,7 +188,10 @@ export class LabHost {
     const enterOwnCgroup = 'echo $$ > "$0/cgroup.procs" && exec setpriv --pdeathsig TERM systemd-nspawn "$@"';
     const nspawn = spawn('sh', ['-c', enterOwnCgroup, cgroupOf(this.name), ...this.nspawnArguments()], {
       stdio: ['ignore', console, console],
-      env: { ...cleanEnvironment, SYSTEMD_NSPAWN_UNIFIED_HIERARCHY: '1' },
+      env: {
+        ...cleanEnvironment,
+        SYSTEMD_NSPAWN_UNIFIED_HIERARCHY: this.software.cgroups === 'v1' ? '0' : '1',
+      },
       // Ctrl-C must reach only the test, which then powers its hosts off.
       detached: true,
     });
@@ -299,6 +307,8 @@ export class LabHost {
             `--bind-ro=${checkoutDir}:${checkoutInHost}:norbind`,
           ]),
       '--resolv-conf=off',
+      // The default would create /var/log/journal on the host.
+      '--link-journal=no',
       '--console=pipe',
     ];
   }

@@ -12,6 +12,7 @@ import {
   statSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { hasV1Hierarchy, v1MountArguments } from './cgroups.js';
 import { mustRun } from './commands.js';
 import { cacheDir, prefix, runDir } from './paths.js';
 
@@ -25,7 +26,10 @@ export async function leakedResources(): Promise<string[]> {
     ...labProcesses().map(({ pid, commandLine }) => `process ${pid}: ${commandLine}`),
     ...named(namespaces).map((name) => `network namespace ${name}`),
     ...mounts().map((path) => `mount ${path}`),
-    ...(await controlGroups()).map((name) => `control group ${name}`),
+    ...(await controlGroups(['-t', 'cgroup2', 'cgroup2'])).map((name) => `control group ${name}`),
+    ...(hasV1Hierarchy() ? await controlGroups(v1MountArguments) : []).map(
+      (name) => `v1 control group ${name}`,
+    ),
     ...['/run', '/tmp', machines, join(machines, 'propagate')].flatMap((folder) =>
       named(folder).map((name) => join(folder, name)),
     ),
@@ -62,9 +66,9 @@ function mounts(): string[] {
 }
 
 /** Control groups outlive the mount that created them, so this lists them through a new mount. */
-async function controlGroups(): Promise<string[]> {
+async function controlGroups(mountArguments: readonly string[]): Promise<string[]> {
   const hierarchy = mkdtempSync(join(cacheDir, 'cgroups-'));
-  await mustRun('mount', ['-t', 'cgroup2', 'cgroup2', hierarchy]);
+  await mustRun('mount', [...mountArguments, hierarchy]);
   try {
     return named(hierarchy);
   } finally {
