@@ -24,6 +24,8 @@ export function emulateEl8(host: LabHost): void {
   // Unlike Debian, EL enables a new unit only if a preset says so.
   host.write('/usr/lib/systemd/system-preset/99-default-disable.preset', 'disable *\n');
   host.write('/etc/systemd/system-preset/50-somebody.preset', 'enable etcd.service\n');
+  // Debian's rpm has one database per user, so a sudo user would not see the installed packages.
+  host.write('/etc/rpm/macros', '%_dbpath /var/lib/rpm\n');
   const settings = ['name=local', `baseurl=file://${repository}`, 'gpgcheck=0', 'metadata_expire=1'];
   host.write('/etc/yum.repos.d/local.repo', `[local]\n${settings.join('\n')}\n`);
   mkdirSync(host.path(repository), { recursive: true });

@@ -62,6 +62,8 @@ export interface HostSoftware {
   readonly checkout: 'program' | 'aside' | 'no';
   /** Defaults to the lab's release. */
   readonly release?: DebianRelease;
+  /** A root file system that replaces the Debian release. */
+  readonly root?: string;
   /** Defaults to `v2`. */
   readonly cgroups?: 'v1' | 'v2';
   /** Changes a fresh disk after the suite has prepared it. */
@@ -131,14 +133,11 @@ export class LabHost {
     this.write('/etc/machine-id', `${randomBytes(16).toString('hex')}\n`);
     this.write('/etc/hostname', `${this.name}\n`);
     this.write('/etc/hosts', `127.0.0.1 localhost\n${this.address} ${this.name}\n`);
-    for (const unit of maskedUnits)
-      symlinkSync('/dev/null', this.path(`/etc/systemd/system/${unit}.service`));
-    const generators = this.path('/etc/systemd/system-generators');
-    mkdirSync(generators, { recursive: true });
+    for (const unit of maskedUnits) this.mask(`/etc/systemd/system/${unit}.service`);
     for (const name of maskedGenerators)
-      symlinkSync('/dev/null', join(generators, `systemd-${name}-generator`));
+      this.mask(`/etc/systemd/system-generators/systemd-${name}-generator`);
     // The hosts are offline, and reading the package lists would take apt several seconds.
-    rmSync(this.path('/var/lib/apt/lists'), { recursive: true });
+    rmSync(this.path('/var/lib/apt/lists'), { recursive: true, force: true });
     // The default key exchange takes most of the CPU time of a connection.
     this.write(
       '/etc/ssh/sshd_config.d/lab.conf',
@@ -148,6 +147,14 @@ export class LabHost {
       symlinkSync(`${checkoutInHost}/agent/bin/etcd-agent.js`, this.path('/usr/bin/etcd-agent'));
     this.prepare(this);
     this.software.customize?.(this);
+  }
+
+  /** A container image may have masked the file already. */
+  private mask(inHost: string): void {
+    const path = this.path(inHost);
+    mkdirSync(dirname(path), { recursive: true });
+    rmSync(path, { force: true });
+    symlinkSync('/dev/null', path);
   }
 
   plantForeignFiles(): void {

@@ -1,7 +1,7 @@
 /**
  * Runs three or five hosts on one machine as systemd containers with the runbook's addresses, plus a network namespace
- * for the coordinator. Requires root on Debian 12 and a kernel that allows containers, and otherwise reports the
- * reason.
+ * for the coordinator. Requires root, a kernel that allows containers, and Debian 12 unless the hosts boot an image.
+ * Otherwise, it reports the reason.
  */
 
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
@@ -12,6 +12,7 @@ import { createCgroups } from './cgroups.js';
 import { type CommandOptions, type CommandOutput, mustRun, runCommand } from './commands.js';
 import { installDependents, startDependents } from './dependents.js';
 import { agentFromCheckout, type HostSoftware, LabHost } from './host.js';
+import { equipFromImage } from './image.js';
 import { overlayLayers } from './layers.js';
 import { removeLeftovers } from './leftovers.js';
 import { waitForLock, withBuildLock } from './locks.js';
@@ -62,6 +63,8 @@ export interface LabOptions {
   readonly equip?: (name: HostName) => HostSoftware;
   /** Pins the Debian release of hosts whose equipment names none. By default, the release rotates. */
   readonly release?: DebianRelease;
+  /** A tar file with the root file system of every host. It replaces `equip`, and the suite is never skipped. */
+  readonly image?: string;
 }
 
 const releaseOfRun =
@@ -71,16 +74,20 @@ const releaseOfRun =
 /** Boots the hosts. `prepare` is called on each before its first boot. */
 export async function openLab(
   prepare: (host: LabHost) => void,
-  { names = hostNames, equip = () => agentFromCheckout, release = releaseOfRun }: LabOptions = {},
+  { names = hostNames, equip = () => agentFromCheckout, release = releaseOfRun, image }: LabOptions = {},
 ): Promise<OpenLabResult> {
-  const lacking = missingPrerequisite();
-  if (lacking !== undefined) return { kind: 'unable', why: lacking };
+  const unable = (why: string): OpenLabResult => {
+    if (image !== undefined) throw new LabFault(`cannot boot ${image}: ${why}`);
+    return { kind: 'unable', why };
+  };
+  const lacking = missingPrerequisite() ?? (image === undefined ? missingDebian() : undefined);
+  if (lacking !== undefined) return unable(lacking);
   mkdirSync(cacheDir, { recursive: true });
   const lock = await waitForLock(currentSlot.lockFile, 'hosts tests');
   let lab: Lab | undefined;
   try {
     await installLabTools();
-    lab = new Lab(lock, equip, release);
+    lab = new Lab(lock, image === undefined ? equip : equipFromImage(image), release);
     await removeLeftovers(currentSlot).catch((cause: Error) => {
       const next = `next: check which processes use ${runDir}, ip netns list and /proc/mounts`;
       throw new LabFault(`cannot clean up after an earlier lab run: ${cause.message}\n${next}`, { cause });
@@ -93,7 +100,7 @@ export async function openLab(
     // A cleanup error must not hide the original error.
     await (lab === undefined ? lock.release() : lab.close()).catch(() => {});
     if (error instanceof LabFault) throw error;
-    return { kind: 'unable', why: (error as Error).message.replace(/\s+/g, ' ') };
+    return unable((error as Error).message.replace(/\s+/g, ' '));
   }
 }
 
@@ -103,7 +110,7 @@ export class Lab {
 
   constructor(
     private readonly lock: FileLock,
-    private readonly equip: (name: HostName) => HostSoftware,
+    private readonly equip: (name: HostName) => HostSoftware | Promise<HostSoftware>,
     private readonly release: DebianRelease,
   ) {}
 
@@ -122,7 +129,7 @@ export class Lab {
 
   async boot(names: readonly HostName[], prepare: (host: LabHost) => void): Promise<void> {
     for (const name of names) {
-      const equipment = this.equip(name);
+      const equipment = await this.equip(name);
       this.created.push(await LabHost.create(name, await this.lowerDirs(equipment), equipment, prepare));
     }
     await Promise.all(this.created.map((host) => host.boot()));
@@ -130,15 +137,15 @@ export class Lab {
 
   /** Creates a powered-off host from a disk copy, using a name that this lab does not have yet. */
   async clone(copy: string, name: HostName): Promise<LabHost> {
-    const equipment = this.equip(name);
+    const equipment = await this.equip(name);
     const clone = await LabHost.clone(name, await this.lowerDirs(equipment), equipment, copy);
     this.clones.push(clone);
     return clone;
   }
 
-  private async lowerDirs({ layers, release = this.release }: HostSoftware): Promise<string> {
+  private async lowerDirs({ layers, release = this.release, root: ownRoot }: HostSoftware): Promise<string> {
     // One lock per release, so that two labs can build different releases in parallel.
-    const root = await withBuildLock(release, () => rootFileSystem(release));
+    const root = ownRoot ?? (await withBuildLock(release, () => rootFileSystem(release)));
     return overlayLayers(root, layers).catch((cause: Error) => {
       if (!layers.includes('agent') && !layers.includes('coordinator')) throw cause;
       throw new LabFault(`cannot install the packages for the hosts: ${cause.message}`, {
@@ -206,6 +213,10 @@ function prepared(host: LabHost, prepare: (host: LabHost) => void): void {
 function missingPrerequisite(): string | undefined {
   if (process.platform !== 'linux') return 'it needs Linux';
   if (process.getuid?.() !== 0) return 'it needs root: network namespaces, mounts and systemd-nspawn';
+  return undefined;
+}
+
+function missingDebian(): string | undefined {
   const release = existsSync('/etc/os-release') ? readFileSync('/etc/os-release', 'utf8') : '';
   if (!/^ID=debian$/m.test(release) || !/^VERSION_ID="?12"?$/m.test(release))
     return 'it needs Debian 12: the hosts are built from its packages, including etcd 3.4';

@@ -63,6 +63,20 @@ export async function startSshd(host: LabHost): Promise<void> {
   await host.must('sh', '-c', makeReady);
 }
 
+/** Enables the sshd of any distribution with its own configuration, and creates a host key if there is none. */
+export async function enableSshd(host: LabHost): Promise<void> {
+  await host.sh(`key=/etc/ssh/ssh_host_ed25519_key
+    test -e $key || ssh-keygen -q -t ed25519 -N '' -f $key
+    ssh-keygen -y -f $key >$key.pub
+    unit=sshd.service
+    if [ -e /lib/systemd/system/ssh.service ]; then unit=ssh.service; fi
+    systemctl unmask $unit
+    systemctl enable $unit
+    # Without a host key, the unit may have reached its start limit during the boot.
+    systemctl reset-failed
+    systemctl restart $unit`);
+}
+
 /** Authorizes the operator's key for the account. */
 export async function authoriseOperatorKey(host: LabHost, account: string): Promise<void> {
   const script =
