@@ -11,6 +11,7 @@ import {
 import { type Agent, startAgent } from '../agent.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { ConfigError, type ConfigSources, readDaemonConfig } from '../host/config.js';
+import { agentUnitName } from '../host/own-failures.js';
 import { openLinuxHost } from '../linux-host.js';
 import { type SystemdNotifier, startNotifier } from '../reconciler/watchdog/notify-systemd.js';
 import { version } from '../version.js';
@@ -85,7 +86,7 @@ function notifyServiceManager(agent: Agent, log: Logger): SystemdNotifier | unde
   return startNotifier({
     clock: systemClock,
     log: log.child({ part: 'systemd' }),
-    notify: systemdNotify(settings),
+    notify: systemdNotify(settings, agentUnitName),
     watchdogMs: settings.watchdogMs,
     heartbeats: agent.heartbeats,
     statusLine: agent.statusLine,

@@ -89,6 +89,7 @@ export {
   DamagedLockError,
   type FileLock,
   LockedError,
+  type LockHolder,
   lockHolder,
   type NumberedLock,
 } from './process/file-lock.js';
@@ -152,6 +153,8 @@ export { type DependentUnit, type DependentUnits, dependentUnits } from './syste
 export { readInheritedSettings } from './systemd/inherited-settings.js';
 export { etcdUnitPaths } from './systemd/install-unit.js';
 export {
+  type NotifyDelivery,
+  type NotifyMessage,
   type NotifySettings,
   notifySettings,
   type ServiceNotifier,
@@ -172,7 +175,7 @@ export {
 export type { LoadedUnitConfig } from './systemd/unit-config.js';
 export { reloadSystemd, type UnitSources, unitRelations, unitSources } from './systemd/unit-config.js';
 export { renderBaseUnit, renderDropIn, renderUnitScript, unitFileHeader } from './systemd/unit-file.js';
-export { readUnitLog, recentUnitLines } from './systemd/unit-journal.js';
+export { readUnitLog, recentUnitFailures, recentUnitLines } from './systemd/unit-journal.js';
 export { isInputCopied } from './temporary/grant-path-access.js';
 export {
   firstChangeableEntry,

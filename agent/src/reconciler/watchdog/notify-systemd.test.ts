@@ -1,4 +1,4 @@
-import type { Clock } from '@etcd-agent/platform';
+import type { Clock, NotifyDelivery } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
 import { type NotifierOptions, startNotifier } from './notify-systemd.js';
 
@@ -24,13 +24,19 @@ function startTestNotifier(change: Partial<NotifierOptions> = {}) {
         };
       }),
   };
-  const state = { heartbeatMs: () => nowMs, status: 'healthy', disk: undefined as string | undefined };
+  const state = {
+    heartbeatMs: () => nowMs,
+    status: 'healthy',
+    disk: undefined as string | undefined,
+    delivery: 'confirmed' as NotifyDelivery,
+  };
   const log = (_fields: object | string, message?: string) => logged.push(message ?? '');
   const notifier = startNotifier({
     clock,
     log: { warn: log, error: log },
     notify: async (message) => {
       messages.push([nowMs / 1_000, { ...message }]);
+      return state.delivery;
     },
     watchdogMs,
     heartbeats: () => [{ loop: 'healing', atMs: state.heartbeatMs() }],
@@ -61,8 +67,20 @@ test('READY is sent immediately and with every ping, three times per watchdog in
   await seconds(100);
   expect(messages[0]).toEqual([0, { READY: '1', WATCHDOG: '1', STATUS: 'healthy' }]);
   expect(messages.every(([, message]) => message.READY === '1')).toBe(true);
-  // Older systemd versions may drop the first pings.
-  expect(pings()).toEqual([0, 1, 2, 32, 62, 92]);
+  expect(pings()).toEqual([0, 30, 60, 90]);
+});
+
+test.each<[NotifyDelivery, number[]]>([
+  ['lost', [0, 30, 31, 32, 33, 34, 35, 36, 66]],
+  ['unknown', [0, 30, 33, 36, 66]],
+])('a ping whose delivery is %s is repeated until systemd confirms one', async (delivery, expected) => {
+  const { pings, seconds, state } = startTestNotifier();
+  await seconds(20);
+  state.delivery = delivery;
+  await seconds(15);
+  state.delivery = 'confirmed';
+  await seconds(35);
+  expect(pings()).toEqual(expected);
 });
 
 test('a status change is sent promptly, and frequent changes are throttled', async () => {

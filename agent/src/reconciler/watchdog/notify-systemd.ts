@@ -3,15 +3,15 @@
  * hangs, the pings stop and systemd restarts the agent. The new process resumes from the state on disk.
  */
 
-import type { Clock, Logger, ServiceNotifier } from '@etcd-agent/platform';
+import type { Clock, Logger, NotifyDelivery, NotifyMessage, ServiceNotifier } from '@etcd-agent/platform';
 import { Loop } from '../../host/loop.js';
 import { findLoopStall, type LoopHeartbeat, type LoopStall } from './stalled-loops.js';
 
 /** Maximum interval between checks for a stalled background loop. */
 const checkMsMax = 1_000;
 /**
- * Number of pings per watchdog period. It is low because each ping spawns a process, which costs about 10 ms of CPU
- * time.
+ * Number of pings per watchdog period. It is low because each ping spawns two processes, which cost about 10 ms of CPU
+ * time each.
  */
 const pingsPerWatchdog = 3;
 /**
@@ -32,11 +32,10 @@ const lateChecksMin = 5;
 const unwatchedMs = 90_000;
 /** Minimum interval between status line updates. */
 const statusMs = 3_000;
-/**
- * Number of watchdog pings sent in quick succession at startup. A single ping could be lost, because systemd 239 can
- * drop a message if the sending process has already exited.
- */
-const earlyPings = 3;
+/** The delay before a lost ping is repeated. It allows about 200 attempts before the shipped watchdog expires. */
+const resendMs = 250;
+/** The delay before the next ping if the last one may have been lost. */
+const unconfirmedMs = 3_000;
 
 export interface NotifierOptions {
   readonly clock: Clock;
@@ -59,13 +58,17 @@ export function startNotifier(parts: NotifierOptions): SystemdNotifier {
   const watchdogMs = parts.watchdogMs ?? unwatchedMs;
   const pingMs = watchdogMs / pingsPerWatchdog;
   const loop = new Loop();
-  let sent = 0;
+  let delivery: NotifyDelivery = 'unknown';
   let sentMs = Number.NEGATIVE_INFINITY;
   let sentStatus = '';
   let last: LoopStall['kind'] = 'none';
   let late = 0;
   let deaf = false;
-  loop.start(clock, { iterate: poll, delayMs: () => Math.min(checkMsMax, pingMs / 2) });
+  const intervalsMs = { confirmed: pingMs, unknown: Math.min(unconfirmedMs, pingMs), lost: resendMs };
+  loop.start(clock, {
+    iterate: poll,
+    delayMs: () => Math.min(checkMsMax, pingMs / 2, intervalsMs[delivery]),
+  });
   return {
     async stop() {
       await loop.close();
@@ -88,28 +91,29 @@ export function startNotifier(parts: NotifierOptions): SystemdNotifier {
     if (still.kind === 'hangs') {
       if (!isNew) return;
       log.error({ why: still.why }, 'the agent is hung; waiting for the watchdog to restart it');
-      await send({ STATUS: `${still.why}; the watchdog will restart this agent` });
+      delivery = await send({ STATUS: `${still.why}; the watchdog will restart this agent` });
       return;
     }
     if (still.kind === 'waitsForDisk' && isNew)
       log.warn({ why: still.why }, 'the agent is blocked on disk I/O');
     const status = still.kind === 'waitsForDisk' ? still.why : parts.statusLine();
     const agoMs = nowMs - sentMs;
-    const due = agoMs >= pingMs || sent < earlyPings;
+    const due = delivery === 'lost' || agoMs >= intervalsMs[delivery];
     if (!due && (status === sentStatus || agoMs < statusMs)) return;
-    sent += 1;
     sentMs = nowMs;
     sentStatus = status;
-    await send({ READY: '1', WATCHDOG: '1', STATUS: status });
+    delivery = await send({ READY: '1', WATCHDOG: '1', STATUS: status });
   }
 
-  async function send(message: Parameters<ServiceNotifier>[0]): Promise<void> {
+  async function send(message: NotifyMessage): Promise<NotifyDelivery> {
     try {
-      await notify(message);
+      const result = await notify(message);
       deaf = false;
+      return result;
     } catch (error) {
       if (!deaf) log.warn({ err: error }, 'cannot notify systemd');
       deaf = true;
+      return 'unknown';
     }
   }
 }

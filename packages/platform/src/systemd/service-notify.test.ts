@@ -3,6 +3,7 @@ import type { ProgramResult } from '../process/run-program.js';
 import { notifyArguments, notifySettings, systemdNotify } from './service-notify.js';
 
 const socket = '/run/systemd/notify';
+const unit = 'etcd-agent.service';
 const done: ProgramResult = { kind: 'exited', code: 0, stdout: '', stderr: '' };
 
 test('notification is disabled without a valid NOTIFY_SOCKET', () => {
@@ -51,15 +52,15 @@ test('a value cannot inject another assignment, and a long value is truncated', 
 
 test('systemd-notify runs with NOTIFY_SOCKET and an otherwise minimal environment', async () => {
   const calls: unknown[] = [];
-  await systemdNotify({ socket, watchdogMs: undefined }, async (args, env) => {
+  await systemdNotify({ socket, watchdogMs: undefined }, unit, async (args, env) => {
     calls.push(args, env);
     return done;
-  })({ WATCHDOG: '1' });
-  expect(calls).toEqual([['WATCHDOG=1'], { NOTIFY_SOCKET: socket, PATH: expect.any(String), LC_ALL: 'C' }]);
+  })({ READY: '1' });
+  expect(calls).toEqual([['READY=1'], { NOTIFY_SOCKET: socket, PATH: expect.any(String), LC_ALL: 'C' }]);
 });
 
 test('a failed notification throws an error with the reason', async () => {
-  const notify = systemdNotify({ socket, watchdogMs: undefined }, async () => ({
+  const notify = systemdNotify({ socket, watchdogMs: undefined }, unit, async () => ({
     ...done,
     code: 1,
     stderr: 'Failed to notify init system: Connection refused',
@@ -69,9 +70,35 @@ test('a failed notification throws an error with the reason', async () => {
 
 test('a notification that systemd terminates while stopping the service is not an error', async () => {
   const endedBy = (signal: NodeJS.Signals) =>
-    systemdNotify({ socket, watchdogMs: undefined }, async () => ({ ...done, kind: 'signalled', signal }))({
+    systemdNotify({ socket, watchdogMs: undefined }, unit, async () => ({
+      ...done,
+      kind: 'signalled',
+      signal,
+    }))({
       READY: '1',
     });
-  await expect(endedBy('SIGTERM')).resolves.toBeUndefined();
+  await expect(endedBy('SIGTERM')).resolves.toBe('unknown');
   await expect(endedBy('SIGKILL')).rejects.toThrow('SIGKILL');
+});
+
+const microseconds = () => process.hrtime.bigint() / 1_000n;
+const shown = (pid: number, pingedAt: bigint): ProgramResult => ({
+  ...done,
+  stdout: `MainPID=${pid}\nWatchdogTimestampMonotonic=${pingedAt}\n`,
+});
+const earlier = microseconds() - 1n;
+
+test.each<[string, string, () => ProgramResult]>([
+  ['confirmed', 'has recorded it', () => shown(process.pid, microseconds())],
+  ['lost', 'has recorded only an earlier one', () => shown(process.pid, earlier)],
+  ['unknown', 'runs another process under that name', () => shown(1, microseconds())],
+  ['unknown', 'does not respond', () => ({ ...done, code: 1 })],
+])('the delivery of a ping is %s if systemd %s', async (expected, _, systemctl) => {
+  const notify = systemdNotify(
+    { socket, watchdogMs: 90_000 },
+    unit,
+    async () => done,
+    async () => systemctl(),
+  );
+  expect(await notify({ WATCHDOG: '1' })).toBe(expected);
 });

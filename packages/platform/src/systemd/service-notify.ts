@@ -1,6 +1,7 @@
 /**
  * Sends readiness, watchdog, stopping and status notifications to systemd (sd_notify(3)). The caller decides when to
- * send them. Uses `systemd-notify`, because Node.js does not support Unix datagram sockets.
+ * send them. Uses `systemd-notify`, because Node.js does not support Unix datagram sockets. Before systemd 246, that
+ * program exits without waiting, and systemd drops a message if it can no longer find the sender's unit.
  */
 import {
   describeProgramResult,
@@ -8,6 +9,7 @@ import {
   type ProgramResult,
   runProgram,
 } from '../process/run-program.js';
+import { type CommandRunner, callSystemctl, Systemctl } from './systemctl.js';
 
 /**
  * Timeout for systemd-notify. Must exceed the five seconds that the command may spend waiting for systemd to process
@@ -30,8 +32,11 @@ export interface NotifySettings {
 /** The fields of one notification, such as `{ READY: '1', STATUS: 'healthy' }`. */
 export type NotifyMessage = Readonly<Partial<Record<'READY' | 'WATCHDOG' | 'STOPPING' | 'STATUS', string>>>;
 
-/** Sends a notification to systemd. Rejects if delivery fails. */
-export type ServiceNotifier = (message: NotifyMessage) => Promise<void>;
+/** Only a message with a watchdog ping can be confirmed. */
+export type NotifyDelivery = 'confirmed' | 'lost' | 'unknown';
+
+/** Sends a notification to systemd, and returns whether it arrived. Rejects if it cannot be sent. */
+export type ServiceNotifier = (message: NotifyMessage) => Promise<NotifyDelivery>;
 
 /**
  * Reads the sd_notify settings from the environment. Returns undefined when not running under systemd, for example in
@@ -64,17 +69,31 @@ export function notifyArguments(message: NotifyMessage): readonly string[] {
   });
 }
 
+/** @param unit the service whose main process this is */
 export function systemdNotify(
   { socket }: NotifySettings,
+  unit: string,
   run: (args: readonly string[], env: Readonly<Record<string, string>>) => Promise<ProgramResult> = runNotify,
+  systemctl: CommandRunner = callSystemctl,
 ): ServiceNotifier {
   return async (message) => {
+    // hrtime reads CLOCK_MONOTONIC, which systemd also uses for its timestamps.
+    const sentMicroseconds = Number(process.hrtime.bigint() / 1_000n);
     const result = await run(notifyArguments(message), { ...minimalEnvironment, NOTIFY_SOCKET: socket });
     // To stop the service, systemd signals all of its processes, including this child.
-    if (result.kind === 'signalled' && result.signal === 'SIGTERM') return;
+    if (result.kind === 'signalled' && result.signal === 'SIGTERM') return 'unknown';
     if (result.kind !== 'exited' || result.code !== 0)
       throw new Error(describeProgramResult('systemd-notify', result));
+    if (message.WATCHDOG === undefined) return 'unknown';
+    return confirmPing(new Systemctl(unit, systemctl), sentMicroseconds);
   };
+}
+
+/** systemd handles notifications before queries, and records the time of a ping even if the watchdog is disabled. */
+async function confirmPing(systemctl: Systemctl, sentMicroseconds: number): Promise<NotifyDelivery> {
+  const shown = await systemctl.show(['MainPID', 'WatchdogTimestampMonotonic']);
+  if (typeof shown === 'string' || Number(shown.get('MainPID')) !== process.pid) return 'unknown';
+  return Number(shown.get('WatchdogTimestampMonotonic')) >= sentMicroseconds ? 'confirmed' : 'lost';
 }
 
 function runNotify(args: readonly string[], env: Readonly<Record<string, string>>): Promise<ProgramResult> {

@@ -112,6 +112,25 @@ export async function recentUnitLines(
   return { lines: result.stdout.split('\n').reverse(), partial };
 }
 
+/**
+ * Returns systemd's result, such as `watchdog` or `oom-kill`, for each of the unit's failures since `sinceMs`, oldest
+ * first. Throws if the journal cannot be read.
+ */
+export async function recentUnitFailures(
+  unit: string,
+  sinceMs: number,
+  journalctl: Journalctl = callJournalctl,
+): Promise<string[]> {
+  const since = `--since=@${Math.floor(sinceMs / 1000)}`;
+  const args = [`UNIT=${unit}`, '_PID=1', since, '-o', 'cat', '--no-pager', '--quiet'];
+  const result = await journalctl(args, callTimeoutMs);
+  if (result.kind !== 'exited' || result.code !== 0)
+    throw new Error(describeProgramResult('journalctl', { ...result, stdout: '' }));
+  return result.stdout
+    .split('\n')
+    .flatMap((line) => /: Failed with result '([a-z-]+)'/.exec(line)?.[1] ?? []);
+}
+
 export function callJournalctl(args: readonly string[], timeoutMs: number): Promise<ProgramResult> {
   return runProgram('journalctl', args, { timeoutMs, maxBytes: journalBytesMax, env: minimalEnvironment });
 }
