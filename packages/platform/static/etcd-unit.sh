@@ -13,6 +13,8 @@ boot_wait_seconds=420
 report_seconds=15
 # A disk can damage a file without changing its status, so the WAL is hashed again after a longer stop.
 hash_valid_seconds=60
+# With fewer free blocks in the run directory, the agent's reserved space is released.
+free_blocks_min=16
 
 override="echo >$verified && systemctl start etcd"
 skip="if no other node has newer data, which could be lost, skip the wait: $override"
@@ -333,6 +335,8 @@ reclaim_package_home() {
 
 # If the write fails, the previous record is stale and must be removed.
 record_start() {
+    # Without the agent's package, nothing creates the run directory.
+    test -d "${started_with%/*}" || return 0
     { configuration >"$started_with.new" && mv "$started_with.new" "$started_with"; } || rm -f "$started_with"
 }
 
@@ -345,10 +349,15 @@ run_cleared_checks() {
     test -z "$started_with" || record_start
 }
 
+# systemd also runs ExecStop= after etcd has exited, and after an OOM kill, when it has not yet noticed the exit.
+is_stop_requested() {
+    test -n "$MAINPID" && test "${SERVICE_RESULT:-success}" = success
+}
+
 # A copy that replaced the WAL of a running etcd can be recent enough to contain the WAL mark, so the verification ends
 # unless etcd has the newest segment open.
 before_stop() {
-    test -n "$MAINPID" && test -e "$verified" || return 0
+    test -e "$verified" || return 0
     for newest in "$wal_dir"/*.wal; do true; done
     for fd in /proc/"$MAINPID"/fd/*; do
         test "$fd" -ef "$newest" && return
@@ -401,6 +410,12 @@ after_stop() {
     return 0
 }
 
+# The marker files need a few blocks, and etcd cannot start without them.
+release_reserve() {
+    test -e "$reserve" && test "$(stat -fc %a "$reserve")" -lt "$free_blocks_min" && rm -f "$reserve"
+}
+
+release_reserve
 verdict='' last_verdict='' reason='' sequence=''
 case "$1" in
 wait) obtain_verification ;;
@@ -408,7 +423,7 @@ check) require_verified ;;
 check-data) require_data; reclaim_package_home; rm -f "$blocked" ;;
 record) record_start ;;
 fallback) run_cleared_checks ;;
-stopping) test -z "$MAINPID" || log_exit stop; before_stop; kill_on_request ;;
+stopping) if is_stop_requested; then log_exit stop; before_stop; fi; kill_on_request ;;
 stopped) after_stop ;;
 *) exit 2 ;;
 esac

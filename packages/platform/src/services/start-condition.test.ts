@@ -148,6 +148,23 @@ describe('the exit log', () => {
   });
 });
 
+test('an OOM kill is a crash, although systemd runs ExecStop= with the PID, so the restart needs no agent', async () => {
+  const { unit, markDiskVerified } = world();
+  await markDiskVerified();
+  runHooks(unit, 'ExecStop', { MAINPID: String(2 ** 30), SERVICE_RESULT: 'oom-kill' });
+  runHooks(unit, 'ExecStopPost', { SERVICE_RESULT: 'oom-kill', EXIT_CODE: 'killed', EXIT_STATUS: 'KILL' });
+  const exits = parseExitLog(readFileSync(exitLogFile(unit.diskVerifiedFile), 'utf8'));
+  expect(exits.map(({ kind }) => kind)).toEqual(['outOfMemory']);
+  expect(conditionBySystemd(unit)).toBe('met');
+});
+
+test('without a run directory, as after the removal of the package, a start logs no error', () => {
+  const { unit, at } = world();
+  const script = renderUnitScript({ ...unit, startedWithFile: at('missing/started-with') });
+  const result = spawnSync('/bin/sh', ['-c', script, 'sh', 'record'], { encoding: 'utf8' });
+  expect(result).toMatchObject({ status: 0, stdout: '', stderr: '' });
+});
+
 test('etcd does not start if a read error prevents comparing its WAL with the verified one', async () => {
   const { unit, markDiskVerified } = world();
   await markDiskVerified();

@@ -71,6 +71,7 @@ function variables(paths: StartScriptPaths): string {
     database_verdict: databaseCheck.verdict,
     ignore_damage: damageOverrideFile(paths.dataDir),
     hashed: join(dirname(paths.diskVerifiedFile), 'wal-hashed'),
+    reserve: join(dirname(paths.diskVerifiedFile), 'reserve'),
     agent_grace_seconds: agentGraceSeconds,
     agent_silent_seconds: agentUnresponsiveSeconds,
     database_check_seconds: databaseCheckKillSeconds,

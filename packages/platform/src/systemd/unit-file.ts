@@ -107,7 +107,7 @@ export function renderDropIn(unit: EtcdUnit, scriptPath = defaultScriptPath): st
     '# Delete the file that authorizes starting with an empty data directory, so it cannot be reused if the agent crashes.',
     `ExecStartPost=-+${rmBinary} -f ${quoteUnitArgument(escapeUnitPath('permitFile', unit.firstStartPermitFile))}`,
     '# Requested restarts do not count toward the start limit.',
-    `ExecStop=-+${shell} -c 'test -z "$$MAINPID" || systemctl reset-failed etcd.service'`,
+    `ExecStop=-+${shell} -c 'test -z "$$MAINPID" || test "$$SERVICE_RESULT" != success || systemctl reset-failed etcd.service'`,
     '# Restart etcd after every exit. Unlike Restart=always, these settings do not retry a refused start.',
     'Restart=on-abnormal',
     `RestartForceExitStatus=${normalExits.join(' ')}`,
