@@ -306,7 +306,7 @@ function defineTests(lab: Lab): void {
       expect(JSON.parse(await etcd0.must('env', ...inItsMounts, ...inTests, closed))).toEqual({
         '/home/x': 'ProtectHome',
         '/root/x': 'ProtectHome',
-        '/tmp/x': 'PrivateTmp',
+        '/tmp/x': 'TemporaryFileSystem',
         '/usr/x': 'ProtectSystem',
         '/usr/local/lib/etcd-agent/x': 'open',
         '/var/lib/etcd/x': 'open',

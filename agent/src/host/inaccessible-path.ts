@@ -29,8 +29,9 @@ async function explainSandbox(path: string, setting: string): Promise<Inaccessib
   // Use a separate drop-in file for each systemd setting, so that the fix for one path does not overwrite the fix for
   // another.
   const file = `${directory}/${closed.setting}.conf`;
+  const disabled = closed.setting === 'TemporaryFileSystem' ? '' : 'no';
   return {
     why: `the agent cannot use ${path} because ${closed.setting}= in etcd-agent.service restricts access to ${closed.mountPoint}`,
-    next: `choose another ${setting}, or run on the host: mkdir -p ${directory} && printf '[Service]\\n${closed.setting}=no\\n' >${file} && systemctl daemon-reload && systemctl restart etcd-agent`,
+    next: `choose another ${setting}, or run on the host: mkdir -p ${directory} && printf '[Service]\\n${closed.setting}=${disabled}\\n' >${file} && systemctl daemon-reload && systemctl restart etcd-agent`,
   };
 }

@@ -1,10 +1,12 @@
 #!/bin/sh
 set -e
 @first-steps@
+@keep-tmp-access@
 if test "$1" = configure; then
     systemd-sysusers etcd-agent.conf
     # This needs /proc, which may be missing during an image build. It also runs at boot.
     systemd-tmpfiles --create etcd-agent.conf || :
+    keep_tmp_access
     ran=
     if test -d /run/systemd/system; then
         systemctl daemon-reload

@@ -5,7 +5,7 @@ import { isWithinDirectory } from '../files/mounts.js';
 import { nearestExistingPath } from '../files/path-status.js';
 
 /** The systemd unit setting that must be disabled to make the path accessible. */
-type SandboxSetting = 'ProtectHome' | 'ProtectSystem' | 'PrivateTmp';
+type SandboxSetting = 'ProtectHome' | 'ProtectSystem' | 'PrivateTmp' | 'TemporaryFileSystem';
 
 export interface SandboxRestriction {
   readonly setting: SandboxSetting;
@@ -16,36 +16,33 @@ export interface SandboxRestriction {
 /** Returns the systemd sandbox setting that restricts access to the path, or undefined if there is none. */
 export async function sandboxRestrictionOn(path: string): Promise<SandboxRestriction | undefined> {
   const resolvedPath = await gatedCall(path, async () => realpath(await nearestExistingPath(path)));
-  return findSandboxRestriction(await readFile('/proc/self/mountinfo', 'utf8'), resolvedPath);
+  const own = await readFile('/proc/self/mountinfo', 'utf8');
+  const host = await readFile('/proc/1/mountinfo', 'utf8').catch(() => own);
+  return findSandboxRestriction(own, host, resolvedPath);
 }
 
 /**
- * Like `sandboxRestrictionOn`, but does no I/O. Takes the contents of /proc/self/mountinfo and a path with symlinks
- * already resolved.
+ * Like `sandboxRestrictionOn`, but does no I/O. Takes the mountinfo files of this process and of PID 1, and a path with
+ * symlinks already resolved.
  */
-export function findSandboxRestriction(mountInfo: string, path: string): SandboxRestriction | undefined {
-  const mount = mountInfo
-    .split('\n')
-    .map((line) => {
-      const [left = '', right = ''] = line.split(' - ');
-      const [, , , root = '', mountPoint = '', options = ''] = left.split(' ');
-      return {
-        root,
-        mountPoint,
-        options: options.split(','),
-        fileSystem: (right.split(' ')[2] ?? '').split(','),
-      };
-    })
-    .filter(({ mountPoint }) => mountPoint !== '' && isWithinDirectory(path, mountPoint))
+export function findSandboxRestriction(
+  mountInfo: string,
+  hostMountInfo: string,
+  path: string,
+): SandboxRestriction | undefined {
+  const mount = parseMounts(mountInfo)
+    .filter(({ mountPoint }) => isWithinDirectory(path, mountPoint))
     .reduce<Mounted | undefined>(
       (best, each) => (best === undefined || each.mountPoint.length >= best.mountPoint.length ? each : best),
       undefined,
     );
-  const setting = mount === undefined ? undefined : settingOf(mount);
-  return mount === undefined || setting === undefined ? undefined : { setting, mountPoint: mount.mountPoint };
+  if (mount === undefined) return undefined;
+  const setting = settingOf(mount, parseMounts(hostMountInfo));
+  return setting && { setting, mountPoint: mount.mountPoint };
 }
 
 interface Mounted {
+  readonly device: string;
   readonly root: string;
   readonly mountPoint: string;
   readonly options: readonly string[];
@@ -53,9 +50,31 @@ interface Mounted {
   readonly fileSystem: readonly string[];
 }
 
-function settingOf({ root, mountPoint, options, fileSystem }: Mounted): SandboxSetting | undefined {
+function parseMounts(mountInfo: string): Mounted[] {
+  return mountInfo
+    .split('\n')
+    .map((line) => {
+      const [left = '', right = ''] = line.split(' - ');
+      const [, , device = '', root = '', mountPoint = '', options = ''] = left.split(' ');
+      return {
+        device,
+        root,
+        mountPoint,
+        options: options.split(','),
+        fileSystem: (right.split(' ')[2] ?? '').split(','),
+      };
+    })
+    .filter(({ mountPoint }) => mountPoint !== '');
+}
+
+function settingOf(
+  { device, root, mountPoint, options, fileSystem }: Mounted,
+  hostMounts: readonly Mounted[],
+): SandboxSetting | undefined {
   if (root.endsWith('/inaccessible/dir')) return 'ProtectHome';
   if (/\/systemd-private-[^/]+\/tmp$/.test(root)) return 'PrivateTmp';
+  const isTemporary = ['/tmp', '/var/tmp'].includes(mountPoint);
+  if (isTemporary && !hostMounts.some((each) => each.device === device)) return 'TemporaryFileSystem';
   const isSystem = ['/usr', '/boot', '/efi'].some((resolvedPath) =>
     isWithinDirectory(mountPoint, resolvedPath),
   );

@@ -13,7 +13,7 @@ import { renderSandbox, sandboxFileName } from './unit-sandbox.js';
  * member.
  */
 const inherited =
-  /^(User|Group|SupplementaryGroups|Environment|UMask|NoNewPrivileges|LockPersonality|KeyringMode|ProcSubset|TasksMax|CapabilityBoundingSet|AmbientCapabilities|(Limit|Memory|Protect|Private|Restrict|SystemCall)\w+|(ReadOnly|Inaccessible|NoExec|Exec)Paths)\s*=/;
+  /^(User|Group|SupplementaryGroups|Environment|UMask|NoNewPrivileges|LockPersonality|KeyringMode|ProcSubset|TasksMax|DevicePolicy|DeviceAllow|TemporaryFileSystem|CapabilityBoundingSet|AmbientCapabilities|(Limit|Memory|Protect|Private|Restrict|SystemCall)\w+|(ReadOnly|Inaccessible|NoExec|Exec)Paths)\s*=/;
 
 type RealUnit = Pick<EtcdUnit, 'dataDir'>;
 
@@ -32,15 +32,7 @@ export function inheritedSettings(realTexts: readonly string[]): string[] {
     )
     .map((line) => line.trim())
     .filter((line) => inherited.test(line));
-  return [...settings.map(replacePrivateTmp), `LimitNOFILE=${openFilesMax}`];
-}
-
-/** PrivateTmp= cannot be set up on a full root file system. A tmpfs hides the same files, and needs no disk space. */
-function replacePrivateTmp(setting: string): string {
-  const value = /^PrivateTmp\s*=\s*(.*)/.exec(setting)?.[1];
-  if (value === undefined) return setting;
-  const isDisabled = /^(0|no?|f(alse)?|off)$/i.test(value);
-  return `TemporaryFileSystem=${isDisabled ? '' : '/tmp:mode=1777 /var/tmp:mode=1777'}`;
+  return [...settings, `LimitNOFILE=${openFilesMax}`];
 }
 
 /**

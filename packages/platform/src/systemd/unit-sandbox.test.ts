@@ -7,16 +7,17 @@ import { temporaryDirectory } from '../testing/scratch.js';
 import { renderBaseUnit, renderDropIn } from './unit-file.js';
 import { renderSandbox, sandboxFileName } from './unit-sandbox.js';
 
+const emptyTmp = 'TemporaryFileSystem=/tmp:mode=1777 /var/tmp:mode=1777';
 const dataDir = '/var/lib/etcd/default.etcd';
 const pathRestrictions = (text: string) =>
-  text.split('\n').filter((line) => /^(Protect(System|Home)|PrivateTmp)=/.test(line));
+  text.split('\n').filter((line) => /^(Protect(System|Home)|TemporaryFileSystem)=/.test(line));
 
 test.each([
-  [{ dataDir }, ['ProtectSystem=full', 'ProtectHome=yes', 'PrivateTmp=yes']],
-  [{ dataDir: '/data' }, ['ProtectSystem=full', 'ProtectHome=yes', 'PrivateTmp=yes']],
-  [{ dataDir: '/homes/etcd' }, ['ProtectSystem=full', 'ProtectHome=yes', 'PrivateTmp=yes']],
-  [{ dataDir: '/home/etcd/data' }, ['ProtectSystem=full', 'PrivateTmp=yes']],
-  [{ dataDir: '/usr/local/etcd' }, ['ProtectHome=yes', 'PrivateTmp=yes']],
+  [{ dataDir }, ['ProtectSystem=full', 'ProtectHome=yes', emptyTmp]],
+  [{ dataDir: '/data' }, ['ProtectSystem=full', 'ProtectHome=yes', emptyTmp]],
+  [{ dataDir: '/homes/etcd' }, ['ProtectSystem=full', 'ProtectHome=yes', emptyTmp]],
+  [{ dataDir: '/home/etcd/data' }, ['ProtectSystem=full', emptyTmp]],
+  [{ dataDir: '/usr/local/etcd' }, ['ProtectHome=yes', emptyTmp]],
   [{ dataDir, walDir: '/var/tmp/wal' }, ['ProtectSystem=full', 'ProtectHome=yes']],
 ])('the sandbox omits settings that would block the data or WAL directory: %j', (directories, settings) => {
   expect(pathRestrictions(renderSandbox(directories))).toEqual(settings);

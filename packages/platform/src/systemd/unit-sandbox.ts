@@ -15,6 +15,9 @@ const head = [
   'Environment=',
 ];
 
+/** Hides the same files as PrivateTmp=, and needs no disk space. */
+const emptyTemporaryDirectories = 'TemporaryFileSystem=/tmp:mode=1777 /var/tmp:mode=1777';
+
 /** Settings that apply regardless of where the data directory is. */
 export const baseSandboxSettings: readonly string[] = [
   'NoNewPrivileges=yes',
@@ -22,7 +25,8 @@ export const baseSandboxSettings: readonly string[] = [
   '# Protect data and keys: make new files private and disable core dumps.',
   'UMask=0077',
   'LimitCORE=0',
-  'PrivateDevices=yes',
+  '# PrivateDevices= and PrivateTmp= are not used, because they fail the start if /tmp is full.',
+  'DevicePolicy=closed',
   'ProtectClock=yes',
   'ProtectControlGroups=yes',
   'ProtectHostname=yes',
@@ -51,7 +55,7 @@ export const baseSandboxSettings: readonly string[] = [
 const protections = [
   { setting: 'ProtectSystem=full', directories: ['/usr', '/boot', '/efi', '/etc'] },
   { setting: 'ProtectHome=yes', directories: ['/home', '/root', '/run/user'] },
-  { setting: 'PrivateTmp=yes', directories: ['/tmp', '/var/tmp'] },
+  { setting: emptyTemporaryDirectories, directories: ['/tmp', '/var/tmp'] },
 ] as const;
 
 /**

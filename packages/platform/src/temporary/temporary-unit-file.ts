@@ -18,7 +18,6 @@ const graceSeconds = 30;
 const firstSetupCode = 200;
 const execFailedCode = 203;
 
-/** PrivateTmp= is omitted, because it cannot be set up on a full root file system. */
 const defaultSandbox: readonly string[] = [
   ...baseSandboxSettings,
   'ProtectSystem=strict',

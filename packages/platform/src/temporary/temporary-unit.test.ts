@@ -50,11 +50,11 @@ test('a temporary etcd needs no space on the root file system, and sees /tmp onl
   const lastTmpSetting = (dropIn: string) => {
     const program = etcdLike([renderSandbox({ dataDir: '/data' }), dropIn]);
     const text = renderTemporaryUnit('r', launcher, program, []);
-    expect(text).not.toContain('PrivateTmp');
+    expect(text).not.toMatch(/^Private(Tmp|Devices)/m);
     return text.match(/^TemporaryFileSystem=.*/gm)?.at(-1);
   };
   expect(lastTmpSetting('')).toBe('TemporaryFileSystem=/tmp:mode=1777 /var/tmp:mode=1777');
-  expect(lastTmpSetting('PrivateTmp = no')).toBe('TemporaryFileSystem=');
+  expect(lastTmpSetting('TemporaryFileSystem=')).toBe('TemporaryFileSystem=');
 });
 
 test('a unit file that systemd has overlooked is written and started again', async () => {
