@@ -7,7 +7,6 @@ import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { cancelDowngrade, connectEtcd } from '@etcd-agent/etcd';
 import {
-  acquireLock,
   cpuWaitMs,
   createLogger,
   currentBootId,
@@ -28,6 +27,7 @@ import {
   ownCpuWaitMs,
   processActivity,
   readResourcePressure,
+  recentUnitFailures,
   resolveName,
   type ServiceManager,
   systemClock,
@@ -37,8 +37,10 @@ import { checkRunningDatabase } from './backup/damage/check-running-database.js'
 import type { AgentHost, SystemInfo } from './host/agent-host.js';
 import { type AgentConfig, agentPaths } from './host/config.js';
 import { guardSymlinks } from './host/guard-symlinks.js';
+import { ownFailureReader } from './host/own-failures.js';
+import { lockAgent } from './host/state/agent-lock.js';
 import { HealStore } from './host/state/heal-store.js';
-import { ensureReservedSpace, withReservedSpace } from './host/state/reserved-space.js';
+import { ensureReservedSpace } from './host/state/reserved-space.js';
 import { AgentStore } from './host/state/store.js';
 import { installedVersionReader } from './member/binary/etcd-binary.js';
 import { scanLargestPrefixes } from './member/data/largest-prefixes.js';
@@ -65,19 +67,18 @@ export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
   });
   const store = new AgentStore(linuxFiles, paths);
   await store.prepare();
-  const { value: lock, spent } = await withReservedSpace(linuxFiles, paths.reserve, () =>
-    acquireLock(paths.lock, 'etcd-agent run'),
-  );
+  const { lock, spent } = await lockAgent(paths);
   const log = await createLogger({ name: 'etcd-agent', level: config.logLevel });
   if (spent || !(await ensureReservedSpace(linuxFiles, paths.reserve)))
     log.warn(
       { path: paths.stateDir },
-      'the disk containing the state directory is full or nearly full; free up disk space',
+      'the disk containing the state directory is full, nearly full or read-only; free up disk space',
     );
   // Delete any leftover first-start permit, the marker file that allows etcd to start with an empty data directory.
   // Only the agent process that wrote the permit may use it.
   await linuxFiles.remove(paths.firstStartPermit);
   const kind = config.serviceManager === 'auto' ? detect() : config.serviceManager;
+  if (kind === 'systemd') await ensureReservedSpace(linuxFiles, paths.runReserve);
   const managed = await ManagedFiles.open(
     { files: linuxFiles, paths, clock: systemClock, log },
     kind === 'systemd' ? etcdUnitPaths : { dropIns: [] },
@@ -94,6 +95,8 @@ export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
     ...linuxSystemPorts(),
     ...partialHost,
     dependents,
+    ownFailures:
+      kind === 'systemd' ? ownFailureReader({ clock: systemClock, log }, recentUnitFailures) : undefined,
     installedEtcd: installedVersionReader(partialHost),
     clock: systemClock,
     store,

@@ -122,15 +122,19 @@ function ownState({ observation, observed }: HealAssessment): LocalMemberState['
 }
 
 export async function healStatus(node: string, host: AgentHost, healer: Healer): Promise<HealStatus> {
-  const [memory, journal, spec] = await Promise.all([
+  const [memory, journal, spec, ownFailures] = await Promise.all([
     host.heal.read(),
     host.heal.journal(),
     host.store.spec(),
+    host.ownFailures?.(),
   ]);
   const assessment = healer.lastAssessment();
   const view = { ...peerView(node, healer), etcdForMs: ownStateAgeMs(healer) };
   const decision = assessment?.plan.decision;
-  const failures = healer.stepFailure === undefined ? [] : [{ what: 'error', text: healer.stepFailure }];
+  const failures = [
+    ...(healer.stepFailure === undefined ? [] : [{ what: 'error', text: healer.stepFailure }]),
+    ...(ownFailures === undefined ? [] : [{ what: 'agentFailures', text: ownFailures }]),
+  ];
   return {
     node,
     policy: assessment?.spec.healing ?? null,
@@ -150,7 +154,7 @@ export async function healStatus(node: string, host: AgentHost, healer: Healer):
     history: memory.history.map(({ quarantines: _, ...repair }) => repair),
     seen:
       assessment === undefined
-        ? await unconfiguredSentences(host)
+        ? [...(await unconfiguredSentences(host)), ...failures]
         : [...ageSentences(assessment, healer.nowMs), ...sentences(assessment), ...failures],
     next:
       decision === undefined ? null : { rule: decision.rule, step: decision.step.kind, why: decision.why },

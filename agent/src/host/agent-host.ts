@@ -179,6 +179,8 @@ export interface AgentHost {
   readonly services: ServiceManager;
   /** Set only under systemd. */
   readonly dependents?: DependentServices | undefined;
+  /** Describes the agent's own repeated failures, if there are any. Set only under systemd. */
+  readonly ownFailures?: (() => Promise<string | undefined>) | undefined;
   readonly store: AgentStore;
   readonly heal: HealStore;
   readonly log: Logger;

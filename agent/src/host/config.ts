@@ -236,6 +236,10 @@ export function agentPaths(config: AgentConfig) {
     certificatesDir: state('certificates'),
     processState: state('process.json'),
     etcdLog: state('etcd.log'),
+    /** Replaces `lock` if the state directory is full or read-only. */
+    runLock: join(config.runDir, 'fallback.lock'),
+    /** Like `reserve`, for the marker files. The unit's script also releases it. */
+    runReserve: join(config.runDir, 'reserve'),
     firstStartPermit: join(config.runDir, 'may-start-empty'),
     diskVerified: join(config.runDir, 'cleared'),
     /** How long a start has waited for unreachable agents. */

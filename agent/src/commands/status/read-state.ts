@@ -1,7 +1,8 @@
 /** Reads the agent's state files one by one, so that a damaged file does not hide the others. */
-import { FileError, linuxFiles, lockHolder } from '@etcd-agent/platform';
+import { FileError, linuxFiles } from '@etcd-agent/platform';
 import type { DataDirView, JoinToken, MemberSpec } from '@etcd-agent/protocol';
 import { type AgentConfig, agentPaths } from '../../host/config.js';
+import { runningAgent } from '../../host/state/agent-lock.js';
 import { HealStore } from '../../host/state/heal-store.js';
 import { hasLostSpec } from '../../host/state/lost-spec.js';
 import { type Retirement, retiredMember } from '../../host/state/retirement.js';
@@ -28,7 +29,7 @@ export async function readState(config: AgentConfig): Promise<StoredState> {
   const paths = agentPaths(config);
   const store = new AgentStore(linuxFiles, paths);
   const heal = new HealStore(linuxFiles, paths);
-  const holder = await lockHolder(paths.lock).catch((error: unknown) => {
+  const holder = await runningAgent(paths).catch((error: unknown) => {
     const isDenied = error instanceof FileError && error.code === 'EACCES';
     throw isDenied ? Object.assign(error, { next: 'sudo etcd-agent status' }) : error;
   });

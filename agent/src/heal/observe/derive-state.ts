@@ -37,6 +37,7 @@ export type HostFacts = Pick<
   | 'freeBytes'
   | 'freeInodes'
   | 'stateBytes'
+  | 'fullDirectory'
   | 'ioPressure'
   | 'versionBlocker'
 >;

@@ -132,7 +132,10 @@ export class AgentStore {
   async prepare(): Promise<void> {
     await refuseForeignStateDir(this.files, this.paths.stateDir);
     await this.files.makeDirectory(this.paths.stateDir, { mode: 0o700 });
-    await this.files.setAccess(this.paths.stateDir, { mode: 0o700 });
+    // An unnecessary change would fail on a read-only file system.
+    const status = await this.files.stat(this.paths.stateDir);
+    if (status.kind !== 'directory' || status.mode !== 0o700)
+      await this.files.setAccess(this.paths.stateDir, { mode: 0o700 });
     await this.files.makeDirectory(this.paths.keysDir, { mode: 0o700 });
     await this.files.makeDirectory(this.paths.certificatesDir, { mode: 0o700 });
     await this.files.makeDirectory(this.paths.runDir, { mode: 0o755 });

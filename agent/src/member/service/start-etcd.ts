@@ -7,6 +7,7 @@ import { observeUntil } from '@etcd-agent/platform';
 import { Fault, type MemberSpec } from '@etcd-agent/protocol';
 import { type AgentHost, etcdAccount } from '../../host/agent-host.js';
 import type { DataPermit, StartReason } from '../../host/plan/data-use.js';
+import { retryWithoutReservedSpace } from '../../host/state/reserved-space.js';
 import { effectiveSpec } from '../config/effective-spec.js';
 import { installConf } from '../config/etcd-files.js';
 import { claimDataDir, classifyDataDir, recordDataDir } from '../data/data-dir.js';
@@ -94,7 +95,10 @@ async function writeForThisBoot(
 ): Promise<void> {
   if ((await files.stat(paths.runDir)).kind !== 'directory')
     await files.makeDirectory(paths.runDir, { mode: 0o755 });
-  await files.writeAtomic(path, `${line}\n`, { mode: 0o644, volatile: true });
+  await retryWithoutReservedSpace(
+    () => files.writeAtomic(path, `${line}\n`, { mode: 0o644, volatile: true }),
+    () => files.remove(paths.runReserve),
+  );
 }
 
 // Waits for systemd to run the queued start job. Until then, the unit is still inactive, so the agent would conclude

@@ -477,6 +477,17 @@ test('a crash is explained with the log command that the agent reports, or with 
   expect(stepsOf({ n1: { healing: { seen } } })).toMatch(/on n1, .*: tail etcd.log$/);
 });
 
+test('an agent that keeps restarting is a note, which changes no exit code', () => {
+  const staged = {
+    n1: { healing: { seen: [{ what: 'agentFailures', text: 'failed 4 times (watchdog)' }] } },
+  };
+  expect(diagnosisOf(staged)).toMatchObject({
+    exit: 'ok',
+    problems: [{ id: 'agentRestarting', nodes: ['n1'], cause: 'failed 4 times (watchdog)' }],
+  });
+  expect(stepsOf(staged)).toMatch(/on n1, .*journalctl -u etcd-agent/);
+});
+
 test('without a member list, removed members do not count as voters', () => {
   const { quorum, members } = diagnosisOf({ n0: failed(), n1: { isRemoved: true }, n2: { isRemoved: true } });
   expect(quorum).toEqual({ voters: 1, healthy: 0, tolerates: 0 });

@@ -60,7 +60,7 @@ function impliedHostFaults({ waits, serves }: MemberReport, hasQuorum: boolean):
   return waits.flatMap((wait) => {
     const fault = { ...wait, rule: 'etcdCrashes', reason: wait.reason.replace(/; .*/s, '') };
     if (wait.evidence?.hasBadBlock) return { ...fault, cause: 'diskFails' };
-    const isFull = wait.rule === 'lowDiskSpace' && !ids.includes('noSpaceForRepair');
+    const isFull = problemIdOf(wait) === 'lowDiskSpace' && !ids.includes('noSpaceForRepair');
     return isFull ? { ...fault, cause: wait.cause ?? 'diskFull' } : [];
   });
 }
@@ -76,6 +76,7 @@ export function isFault({ group }: Pick<MemberFinding, 'group'>): boolean {
 
 function explains(cause: MemberFinding, { id, group, member }: MemberFinding): boolean {
   if (id === 'lowDiskSpace') return cause.id === 'diskFull' || cause.id === 'noSpaceForRepair';
+  if (id === 'systemDiskFull') return cause.id === 'stateDiskFull';
   // Its step would write below the absent mount.
   if (id === 'snapshotsLeftBehind') return cause.id === 'snapshotDirUnavailable';
   if (id === 'quorumLost') return cause.id === 'missedRestore';

@@ -68,6 +68,13 @@ export const nodeReports = {
     consequence: 'etcd exits when its disk is full',
     actions: freeDiskSpace,
   },
+  systemDiskFull: {
+    cause: "the disk that holds the agent's own files is full",
+    consequence: 'Repairs and changes of the member can fail',
+    actions: ({ hosts, evidence }) => [
+      taskAction(hosts, 'free up disk space', `df -h ${shellQuote(String(evidence.path ?? '/'))}`),
+    ],
+  },
   hostCloned: {
     cause: "another host runs from a copy of this node's disk",
     consequence: "The original needs no repair, but the clone holds this node's private keys and data",

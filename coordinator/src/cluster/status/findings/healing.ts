@@ -16,7 +16,12 @@ import { advisedActions, coordinatorAction, fixLoggedErrorOn } from './actions.j
 import type { ClusterProblem } from './problem-ids.js';
 
 export function findHealingNotes(summary: ClusterSummary): ClusterProblem[] {
-  return [...findCrashes(summary), ...findHealingOff(summary), ...findWebhookFailures(summary)];
+  return [
+    ...findCrashes(summary),
+    ...findAgentFailures(summary),
+    ...findHealingOff(summary),
+    ...findWebhookFailures(summary),
+  ];
 }
 
 export function recentCrashes({ healing }: ClusterSummary): { node: string; reason: string }[] {
@@ -46,6 +51,28 @@ function findCrashes(summary: ClusterSummary): ClusterProblem[] {
         conditional(
           'unless you have fixed the cause',
           killed.length > 0 ? freeMemory(killed) : fixLoggedErrorOn(hosts, summary),
+        ),
+      ],
+    }),
+  ];
+}
+
+function findAgentFailures({ healing }: ClusterSummary): ClusterProblem[] {
+  const failures = healing.flatMap(({ node, seen }) =>
+    seen.filter(({ what }) => what === 'agentFailures').map(({ text }) => ({ node, text })),
+  );
+  if (failures.length === 0) return [];
+  const hosts = failures.map(({ node }) => node);
+  return [
+    problemOf('agentRestarting', {
+      nodes: hosts,
+      severity: 'note',
+      cause: [...new Set(failures.map(({ text }) => text))].join('; '),
+      consequence: 'etcd keeps running, but each restart interrupts repairs and commands',
+      actions: [
+        conditional(
+          'unless you have fixed the cause',
+          taskAction(hosts, "find it in the agent's log", 'journalctl -u etcd-agent -n 100'),
         ),
       ],
     }),

@@ -42,6 +42,7 @@ export const coordinatorProblemIds = [
   'healingPaused',
   'watchMode',
   'recentCrashes',
+  'agentRestarting',
   'recentOutage',
   'clientsRejected',
   'stateDamaged',
