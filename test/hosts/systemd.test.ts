@@ -211,8 +211,8 @@ function defineTests(lab: Lab): void {
           const score = /Overall exposure level for \S+: (\d+\.\d)/.exec(stdout)?.[1];
           return Number(score);
         };
-        expect(await exposure('etcd-agent.service')).toBeLessThanOrEqual(3);
-        expect(await exposure('etcd.service')).toBeLessThanOrEqual(4);
+        expect(await exposure('etcd-agent.service')).toBeLessThanOrEqual(3.2);
+        expect(await exposure('etcd.service')).toBeLessThanOrEqual(2);
         // systemd must not reject or ignore any setting in these units.
         const verified = await host.run(
           'systemd-analyze',

@@ -1,7 +1,9 @@
 /** `etcd-agent run` runs the daemon until it receives SIGTERM or SIGINT. */
 import { preloadEtcd3 } from '@etcd-agent/etcd';
 import {
+  FileError,
   findTaskInDiskWait,
+  ignoreErrors,
   LockedError,
   type Logger,
   notifySettings,
@@ -57,7 +59,8 @@ export async function runAgent(sources: ConfigSources): Promise<void> {
   });
   log.info({ signal }, 'stopping; etcd keeps running');
   await Promise.all([notifier?.stop(), agent.close()]);
-  await host.lock.release();
+  // On a full or read-only disk, the lock is released only by the exit.
+  await host.lock.release().catch(ignoreErrors(FileError));
   // A pending defragmentation or compaction request would keep the process alive. etcd finishes it without the agent.
   setTimeout(() => exit(signal), exitMs).unref();
 }

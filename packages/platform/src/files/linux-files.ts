@@ -96,6 +96,8 @@ export const linuxFiles: Files = {
         if (errnoOf(error) === 'ENOENT') {
           return;
         }
+        // A read-only file system refuses even if there is nothing to remove.
+        if (errnoOf(error) === 'EROFS' && (await entryAt(path)) === undefined) return;
         throw error;
       }
       if (options?.volatile !== true) await syncDirectory(dirname(path));

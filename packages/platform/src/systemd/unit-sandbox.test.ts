@@ -7,24 +7,25 @@ import { temporaryDirectory } from '../testing/scratch.js';
 import { renderBaseUnit, renderDropIn } from './unit-file.js';
 import { renderSandbox, sandboxFileName } from './unit-sandbox.js';
 
+const noRoot = 'InaccessiblePaths=-/root';
 const emptyTmp = 'TemporaryFileSystem=/tmp:mode=1777 /var/tmp:mode=1777';
 const dataDir = '/var/lib/etcd/default.etcd';
 const pathRestrictions = (text: string) =>
-  text.split('\n').filter((line) => /^(Protect(System|Home)|TemporaryFileSystem)=/.test(line));
+  text.split('\n').filter((line) => /^(ProtectSystem|InaccessiblePaths|TemporaryFileSystem)=/.test(line));
 
 test.each([
-  [{ dataDir }, ['ProtectSystem=full', 'ProtectHome=yes', emptyTmp]],
-  [{ dataDir: '/data' }, ['ProtectSystem=full', 'ProtectHome=yes', emptyTmp]],
-  [{ dataDir: '/homes/etcd' }, ['ProtectSystem=full', 'ProtectHome=yes', emptyTmp]],
-  [{ dataDir: '/home/etcd/data' }, ['ProtectSystem=full', emptyTmp]],
-  [{ dataDir: '/usr/local/etcd' }, ['ProtectHome=yes', emptyTmp]],
-  [{ dataDir, walDir: '/var/tmp/wal' }, ['ProtectSystem=full', 'ProtectHome=yes']],
+  [{ dataDir }, ['ProtectSystem=full', noRoot, emptyTmp]],
+  [{ dataDir: '/data' }, ['ProtectSystem=full', noRoot, emptyTmp]],
+  [{ dataDir: '/roots/etcd' }, ['ProtectSystem=full', noRoot, emptyTmp]],
+  [{ dataDir: '/root/etcd/data' }, ['ProtectSystem=full', emptyTmp]],
+  [{ dataDir: '/usr/local/etcd' }, [noRoot, emptyTmp]],
+  [{ dataDir, walDir: '/var/tmp/wal' }, ['ProtectSystem=full', noRoot]],
 ])('the sandbox omits settings that would block the data or WAL directory: %j', (directories, settings) => {
   expect(pathRestrictions(renderSandbox(directories))).toEqual(settings);
 });
 
 test('every line is a setting with a plain value, or a comment', () => {
-  const lines = renderSandbox({ dataDir: '/home/x' }).split('\n');
+  const lines = renderSandbox({ dataDir: '/root/x' }).split('\n');
   expect(lines.at(-1)).toBe('');
   for (const line of lines.slice(0, -1)) expect(line).toMatch(/^(# .*|\[Service\]|[A-Za-z]+=[ -~]*)$/);
 });

@@ -54,7 +54,8 @@ export const baseSandboxSettings: readonly string[] = [
  */
 const protections = [
   { setting: 'ProtectSystem=full', directories: ['/usr', '/boot', '/efi', '/etc'] },
-  { setting: 'ProtectHome=yes', directories: ['/home', '/root', '/run/user'] },
+  // ProtectHome= would block the start while /home is a hung network mount.
+  { setting: 'InaccessiblePaths=-/root', directories: ['/root'] },
   { setting: emptyTemporaryDirectories, directories: ['/tmp', '/var/tmp'] },
 ] as const;
 

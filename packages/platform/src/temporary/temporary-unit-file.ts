@@ -18,11 +18,8 @@ const graceSeconds = 30;
 const firstSetupCode = 200;
 const execFailedCode = 203;
 
-const defaultSandbox: readonly string[] = [
-  ...baseSandboxSettings,
-  'ProtectSystem=strict',
-  'ProtectHome=read-only',
-];
+/** ProtectSystem=strict and ProtectHome= would block the start while /home is a hung network mount. */
+const defaultSandbox: readonly string[] = [...baseSandboxSettings, 'ReadOnlyPaths=/'];
 
 /** `Nice=` and the I/O level apply if the cgroup controllers are unavailable, and the weights apply otherwise. */
 const lowPrioritySettings: readonly string[] = [
