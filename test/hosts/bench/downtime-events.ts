@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { reboot, signalEtcd, wipeDataDir } from '../../worlds/hosts/faults.js';
 import type { LabHost } from '../lab/host.js';
 import type { Lab } from '../lab/lab.js';
+import { partitionNetwork } from '../lab/partition.js';
 
 export const quotaMiB = 256;
 
@@ -25,6 +26,16 @@ export const downtimeEvents: Readonly<Record<string, DowntimeEvent>> = {
     title: 'One host is down, and a second reboots',
     async prepare({ followers }) {
       await followers[0].powerCut();
+      await sleep(30_000);
+    },
+    run: ({ followers }) => reboot(followers[1]),
+  },
+  // The network namespace of a host without power still refuses connections, as a real host would not.
+  'second-reboots-silent': {
+    title: 'One host drops packets, and a second reboots',
+    async prepare({ leader, followers }) {
+      await followers[0].powerCut();
+      await partitionNetwork([followers[0].name], [leader.name, followers[1].name]);
       await sleep(30_000);
     },
     run: ({ followers }) => reboot(followers[1]),

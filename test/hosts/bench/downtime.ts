@@ -11,6 +11,7 @@ import { installEtcdctl } from '../lab/etcd-packages.js';
 import { agentFromPackage, type LabHost } from '../lab/host.js';
 import type { Lab } from '../lab/lab.js';
 import { eventsSince, initialiseFrom, labTopology, openEtcdctl } from '../lab/operator.js';
+import { healPartitions } from '../lab/partition.js';
 import { type DowntimeEvent, downtimeEvents, quotaMiB, type Stage } from './downtime-events.js';
 import { withLab } from './with-lab.js';
 
@@ -49,11 +50,16 @@ interface Downtime {
   readonly allServeMs: number | null;
 }
 
+interface Round extends Downtime {
+  /** From the start of etcd.service until etcd is executed, on the slowest host. Null if no etcd was started. */
+  readonly untilExecMs: number | null;
+}
+
 interface Row {
   readonly name: string;
   readonly title: string;
-  readonly agent: readonly Downtime[];
-  readonly plain: readonly Downtime[];
+  readonly agent: readonly Round[];
+  readonly plain: readonly Round[];
 }
 
 const { asJson, rounds, megabytes, only } = readOptions({ rounds: 3, megabytes: 100 }, usage, ['only']);
@@ -136,9 +142,9 @@ async function measureRounds(
   event: DowntimeEvent,
   world: HostsWorld,
   etcdctl: Stage['etcdctl'],
-): Promise<Downtime[]> {
+): Promise<Round[]> {
   const { lab } = world;
-  const results: Downtime[] = [];
+  const results: Round[] = [];
   while (results.length < rounds && results.at(-1)?.allServeMs !== null) {
     await waitUntilServing(world);
     // The rounds must not add up to a crash loop.
@@ -149,14 +155,18 @@ async function measureRounds(
     const stage = { lab, leader, followers, etcdctl };
     await event.prepare?.(stage);
     const startedMs = Date.now();
+    const startedUs = Number(process.hrtime.bigint() / 1_000n);
     await event.run(stage);
-    const result = await waitForRecovery(world, startedMs);
-    results.push(result);
+    const { noWritesMs, allServeMs } = await waitForRecovery(world, startedMs);
+    const untilExecMs = await longestStartMs(lab, startedUs);
+    results.push({ noWritesMs, allServeMs, untilExecMs });
     process.stderr.write(
-      `${label}: no writes: ${formatTime(result.noWritesMs)}; all serve: ${formatTime(result.allServeMs)}\n`,
+      `${label}: no writes: ${formatTime(noWritesMs)}; all serve: ${formatTime(allServeMs)}; ` +
+        `until exec: ${formatStart(untilExecMs)}\n`,
     );
     for (const { at, node, kind, message } of eventsSince(lab, startedMs))
       process.stderr.write(`  ${Date.parse(at) - startedMs} ms ${node} ${kind}: ${message.slice(0, 160)}\n`);
+    await healPartitions();
     await Promise.all(lab.hosts.filter((host) => !host.isRunning).map((host) => host.boot()));
   }
   return results;
@@ -190,26 +200,45 @@ async function waitForRecovery({ lab, application }: HostsWorld, startedMs: numb
   }
 }
 
+/** The hosts share this machine's monotonic clock, so `sinceUs` is comparable with their timestamps. */
+async function longestStartMs(lab: Lab, sinceUs: number): Promise<number | null> {
+  const times: number[] = [];
+  for (const host of lab.hosts.filter(({ isRunning }) => isRunning)) {
+    const timestampUs = async (property: string): Promise<number> =>
+      Number(await host.must('systemctl', 'show', '--value', '-p', property, 'etcd'));
+    const startUs = await timestampUs('InactiveExitTimestampMonotonic');
+    const execUs = await timestampUs('ExecMainStartTimestampMonotonic');
+    if (startUs >= sinceUs && execUs >= startUs) times.push(Math.round((execUs - startUs) / 1_000));
+  }
+  return times.length === 0 ? null : Math.max(...times);
+}
+
 function report(rows: readonly Row[]): void {
   const result = { apiVersion: 'etcd-agent/v1', kind: 'DowntimeBenchmark', megabytes, extraMsMax, rows };
+  const headings = ['NO WRITES', 'ALL SERVE', 'UNTIL EXEC'].flatMap((name) => [`${name}: AGENT`, 'PLAIN']);
   const lines = [
-    ['EVENT', 'NO WRITES: AGENT', 'PLAIN', 'ALL SERVE: AGENT', 'PLAIN', `AT MOST +${extraMsMax / 1000} s`],
+    ['EVENT', ...headings, `AT MOST +${extraMsMax / 1000} s`],
     ...rows.map(({ title, agent, plain }) => {
       const oursMs = medianOf(agent, 'noWritesMs');
       const floorMs = medianOf(plain, 'noWritesMs');
       const isMet = oursMs !== null && (floorMs === null || oursMs <= floorMs + extraMsMax);
       const times = [oursMs, floorMs, medianOf(agent, 'allServeMs'), medianOf(plain, 'allServeMs')];
-      return [title, ...times.map(formatTime), isMet ? 'met' : 'missed'];
+      const starts = [medianOf(agent, 'untilExecMs'), medianOf(plain, 'untilExecMs')];
+      return [title, ...times.map(formatTime), ...starts.map(formatStart), isMet ? 'met' : 'missed'];
     }),
   ].map(([title = '', ...cells]) => title.padEnd(50) + cells.map((cell) => cell.padStart(19)).join(''));
   process.stdout.write(`${asJson ? JSON.stringify(result, null, 2) : lines.join('\n')}\n`);
 }
 
-function medianOf(runs: readonly Downtime[], figure: keyof Downtime): number | null {
+function medianOf(runs: readonly Round[], figure: keyof Round): number | null {
   const times = runs.flatMap((run) => run[figure] ?? []);
   return times.length === runs.length ? median(times) : null;
 }
 
 function formatTime(ms: number | null): string {
   return ms === null ? 'needs an operator' : `${(ms / 1000).toFixed(1)} s`;
+}
+
+function formatStart(ms: number | null): string {
+  return ms === null ? 'no start' : `${(ms / 1000).toFixed(2)} s`;
 }
