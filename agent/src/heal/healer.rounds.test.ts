@@ -1,5 +1,7 @@
 /** Tests the healing loop together with its observer, on a fake node and cluster. */
 import { existsSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ClusterId } from '@etcd-agent/etcd';
 import { bootFilePaths, stopMarkPaths } from '@etcd-agent/platform';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Mutex } from '../host/mutex.js';
@@ -12,8 +14,10 @@ import type { HealAssessment } from './assessment.js';
 import { Healer } from './healer.js';
 import { defaultHealerDependencies } from './healer-dependencies.js';
 import type { ObservedState } from './plan/observed-state.js';
+import { planHeal } from './plan/plan-heal.js';
 import type { HealStep } from './plan/step.js';
-import { member, peer, testMemberId } from './plan/testdata/observed-states.js';
+import { member, observed, peer, testMemberId } from './plan/testdata/observed-states.js';
+import { localNode } from './plan/testdata/plan-assertions.js';
 import { StepFixture } from './testing/step-fixture.js';
 import { peerView } from './views.js';
 
@@ -76,6 +80,114 @@ async function runRounds(...callbacks: ((assessment: HealAssessment) => void)[])
   }).finally(() => healer.close());
 }
 const observe = async (light = false) => (await healer.assess({ light, refresh: false }))!.observed;
+
+describe('while the host etcd1 is dead and no call to it returns', () => {
+  const never = () => new Promise<never>(() => {});
+  const sights = [{ node: 'etcd1', agent: 'silent', agentForMs: 1, etcd: 'silent', etcdForMs: 1 } as const];
+  const nextPlan = async () => planHeal({ ...(await observe()), files: { kind: 'intact' } });
+  const nextStep = async () => (await nextPlan()).decision?.step.kind;
+  /** The position at which etcd0 last saw the local member, whose WAL ends at index 3. */
+  let index: string;
+  beforeEach(() => {
+    const { host, etcd, spec } = node;
+    index = '3';
+    node.service = 'conditionFailed';
+    node.blockingSleepMs = 1_000;
+    etcd.beforeRequest = (_method, at) => at === 1 && never();
+    host.database.check = async () => ({ kind: 'sound', warnings: [] });
+    host.peers.logEntry = async () => null;
+    host.peers.lastQuorum = async () => ({ ageMs: 1, serving: [spec.memberId], absent: ['etcd1'] });
+    host.peers.view = async ({ name }) => {
+      const facts = peer(0, { sights, remembered: [{ memberId: spec.memberId, term: '2', index }] });
+      return facts.kind === 'up' && name === facts.node ? facts.view : never();
+    };
+  });
+  const loseQuorum = () => {
+    node.etcd.beforeRequest = (method, at) => (at === 1 || method === 'linearizableRead') && never();
+  };
+
+  it('the first observation after a boot decides to start etcd', async () => {
+    loseQuorum();
+    expect(await nextStep()).toBe('startEtcd');
+  });
+
+  it('the first observation after a boot refuses a rolled-back disk', async () => {
+    loseQuorum();
+    index = '4';
+    expect(await nextPlan()).toMatchObject({ decision: undefined, waiting: [{ cause: 'diskBehind' }] });
+  });
+
+  it('an agent that is still in its first observation fences a peer that missed a restore', async () => {
+    await node.host.store.saveSpec({ ...node.spec, generation: 2 });
+    const checking = new Promise<void>((resolve) => {
+      node.host.database.check = () => {
+        resolve();
+        return never();
+      };
+    });
+    void observe();
+    await checking;
+    const peers = [{ node: 'etcd2', kind: 'up', view: peerView('etcd2', healer) } as const];
+    const missed = observed({ peers, localNode: localNode({ clusterId: 'abc' as ClusterId }) });
+    expect(planHeal(missed).decision?.rule).toBe('fence');
+  });
+
+  it('the log is still compared before a start if the other members have a quorum', async () => {
+    node.spec.agents.push(...['etcd3', 'etcd4'].map((name) => ({ ...node.spec.agents[0]!, name })));
+    await node.host.store.saveSpec(node.spec);
+    const { view } = node.host.peers;
+    node.host.peers.view = (agent, ...rest) =>
+      view(agent.name === 'etcd1' ? agent : node.spec.agents[0]!, ...rest);
+    expect(await observe()).toMatchObject({ cluster: { kind: 'known' }, log: { kind: 'notCompared' } });
+    expect(await nextStep()).toBe('checkDisk');
+  });
+
+  it.each([
+    ['does not return', never],
+    ['fails', async () => ({ addresses: [], error: 'no such name' })],
+  ])('etcd starts although the lookup of its name %s', async (_, resolve) => {
+    loseQuorum();
+    node.spec.initialCluster[1]!.peerURLs = ['https://etcd1.test:2380'];
+    await node.host.store.saveSpec(node.spec);
+    node.host.machine.resolve = resolve;
+    expect((await observe()).localNode.dnsProblem).toBeUndefined();
+    expect(await nextStep()).toBe('startEtcd');
+  });
+
+  it('a repair observes the remaining member, however slowly it responds', async () => {
+    await node.beginRepair({ newId: testMemberId(7) });
+    node.etcd.beforeRequest = (_method, at) => (at === 1 ? never() : sleep(50));
+    expect((await observe()).cluster).toMatchObject({ kind: 'known', healthy: [testMemberId(0)] });
+  });
+
+  it('a requested start is checked against the remaining agent', async () => {
+    expect(await healer.gate.permitStart('plannedRestart', node.spec)).toBe('plannedRestart');
+    index = '4';
+    await expect(healer.gate.permitStart('plannedRestart', node.spec)).rejects.toThrow(/later raft log/);
+  });
+
+  it('a light poll that finds etcd stopped is a full one', async () => {
+    expect((await healer.assess({ light: true, refresh: false }))?.observation.light).toBe(false);
+  });
+
+  it('a start interrupts the poll that began while etcd was running', async () => {
+    let notify = (): void => {};
+    node.host.services.onChange = (listener) => {
+      notify = listener;
+      return () => {};
+    };
+    node.service = 'active';
+    node.etcd.beforeRequest = (_method, at) => {
+      if (at !== 1) return;
+      node.service = 'conditionFailed';
+      notify();
+      return never();
+    };
+    const services: string[] = [];
+    await runRounds(({ observed }) => services.push(observed.service.kind));
+    expect(services).toEqual(['conditionFailed']);
+  });
+});
 
 describe('a planned stop', () => {
   const planStop = () => {

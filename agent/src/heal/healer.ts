@@ -52,6 +52,8 @@ export class Healer {
   readonly offline: OfflineDefrag;
   readonly conditions: ActiveConditions;
   ownState: LocalMemberState | undefined;
+  /** The spec of the latest observation, which may still be running. */
+  latestSpec: MemberSpec | undefined;
   onAssessment: (assessment: HealAssessment) => void = () => {};
   private readonly observer: Observer;
   private readonly stepRunner: StepRunner;
@@ -136,7 +138,10 @@ export class Healer {
   }
 
   start(): void {
-    this.unsubscribe = this.host.services.onChange(() => this.wake());
+    this.unsubscribe = this.host.services.onChange(() => {
+      this.observer.cluster.interrupt();
+      this.wake();
+    });
     this.loop.start(this.host.clock, {
       prepare: () =>
         this.events.record('started', 'agent', 'the agent started monitoring the cluster').catch(() => {}),
@@ -247,6 +252,7 @@ export class Healer {
   ): Promise<HealAssessment | undefined> {
     const spec = await this.spec();
     const identity = this.identity();
+    this.latestSpec = identity && spec;
     if (spec === undefined || identity === undefined) return undefined;
     const atMs = this.nowMs;
     const version = this.host.heal.version;

@@ -2,7 +2,7 @@
  * Builds two healing status reports: a summary for other agents, served cheaply from memory, and a detailed report for
  * operators.
  */
-import { formatDuration, type HealStatus, type PeerView } from '@etcd-agent/protocol';
+import { formatDuration, type HealStatus, type MemberSpec, type PeerView } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { hasLostSpec, lostSpecText } from '../host/state/lost-spec.js';
 import type { HealAssessment } from './assessment.js';
@@ -19,6 +19,7 @@ interface Healer {
   readonly nowMs: number;
   readonly maintenance: Pick<MaintenanceState, 'published'>;
   readonly ownState: LocalMemberState | undefined;
+  readonly latestSpec?: MemberSpec | undefined;
   readonly stepFailure?: string | undefined;
   lastAssessment(): HealAssessment | undefined;
 }
@@ -51,9 +52,10 @@ export function peerView(node: string, healer: Healer): PeerView {
   if (assessment === undefined) {
     return {
       node,
-      generation: 0,
+      // A peer that boots at the same time must learn before its start that a restore has replaced its cluster.
+      generation: healer.latestSpec?.generation ?? 0,
       bootstrapId: null,
-      clusterId: null,
+      clusterId: healer.latestSpec?.cluster.clusterId ?? null,
       unwanted: [],
       memberId: null,
       etcd: 'unknown',

@@ -94,7 +94,7 @@ describe('a read of the WAL', () => {
     const logEntry = vi.fn(async () => null);
     node.host.peers.logEntry = logEntry;
     const readRange = vi.spyOn(node.host.files, 'readRange');
-    checks.readAhead(node.spec);
+    await checks.readAhead(node.spec);
     await checks.checkDisk(node.spec, cluster);
     await checks.compareLog(node.spec, cluster);
     expect(await check('3')).toBe('current');
@@ -293,8 +293,8 @@ describe('a rollback that only the WAL mark proves', () => {
 describe('a slow read of the WAL', () => {
   const stopped = stoppedState({ kind: 'conditionFailed', override: 'echo >cleared' });
   let gate: { resolve(): void; reject(error: Error): void };
-  async function plan() {
-    const facts = observed({ ...stopped, peers: [peer(0), peer(1)] });
+  async function plan(change: Partial<ObservedState> = {}) {
+    const facts = observed({ ...stopped, peers: [peer(0), peer(1)], ...change });
     const results = await checks.observe(node.spec, facts, node.etcd.observation(), undefined);
     return planHeal({ ...facts, ...results });
   }
@@ -324,6 +324,13 @@ describe('a slow read of the WAL', () => {
     expect((await plan()).decision?.step.kind, 'the comparison with the cluster').toBe('checkDisk');
     expect(await check('4')).toBe('behind');
     expect(tracker.checksums).toHaveBeenCalledOnce();
+  });
+
+  it('permits the start in the next observation if there is no quorum to compare the log with', async () => {
+    gate.resolve();
+    await vi.waitFor(() => expect(onRead).toHaveBeenCalled());
+    const cluster = { kind: 'unknown', why: '', responding: 0 } as const;
+    expect((await plan({ cluster })).decision?.step.kind).toBe('startEtcd');
   });
 
   it('fails the next check if it fails', async () => {

@@ -12,6 +12,8 @@ import type { HealStep } from '../plan/step.js';
 import type { DatabaseCheck } from './checks/database-check.js';
 import { RecordedPositions } from './checks/recorded-positions.js';
 import { WalCheck } from './checks/wal-check.js';
+import { observeTimeoutMs } from './cluster/etcd-clients.js';
+import { FutileQueries } from './cluster/futile-queries.js';
 import type { ObservationHistory } from './cluster/observation-history.js';
 import { type ClusterObservation, observePeers } from './cluster/observe-cluster.js';
 import { deriveDiskCheck } from './derive-state.js';
@@ -70,8 +72,11 @@ export class DataChecks {
       // A read that finishes during `noteStopped` may already be outdated.
       const end = this.wal.currentEnd;
       if (await this.wal.noteStopped(spec, service.isStartWaiting === true)) this.forgetLog();
-      if (end !== undefined && end === this.wal.currentEnd && isOwnWal(spec, facts))
+      if (end !== undefined && end === this.wal.currentEnd && isOwnWal(spec, facts)) {
         await this.positions.noteMarks(memberId, end);
+        // Without a quorum, the rest of a slow check queries no peer, so it need not cost another observation.
+        if (this.walRead?.isSettled && cluster.kind !== 'known') await this.checkWal(spec, undefined, 0);
+      }
     }
     // Until etcd has a process, the unit's script decides. It lets an operator's override pass, and nothing else.
     const isInScript = service.kind === 'activating' && pid === undefined;
@@ -87,13 +92,20 @@ export class DataChecks {
   }
 
   /** Checks the database and the WAL of the stopped etcd. Later observations have the results. */
-  async checkDisk(spec: MemberSpec, cluster: ServingCluster | undefined): Promise<void> {
-    await Promise.all([this.database.run(spec.etcd.dataDir, quickCheckMs), this.checkWal(spec, cluster)]);
+  async checkDisk(
+    spec: MemberSpec,
+    cluster: ServingCluster | undefined,
+    waitMs = quickCheckMs,
+  ): Promise<void> {
+    await Promise.all([this.database.run(spec.etcd.dataDir, waitMs), this.checkWal(spec, cluster, waitMs)]);
   }
 
-  /** Begins the reads that `checkDisk` needs, which also reports their errors. */
-  readAhead(spec: MemberSpec): void {
-    void Promise.allSettled([this.database.run(spec.etcd.dataDir, 0), this.wal.read(spec)]);
+  /**
+   * Runs `checkDisk` as part of an observation, and delays that no more than a query can. After an error, the planned
+   * step repeats the check and reports the error.
+   */
+  async readAhead(spec: MemberSpec): Promise<void> {
+    await this.checkDisk(spec, undefined, observeTimeoutMs).catch(() => {});
   }
 
   /** Unlike `checkDisk`, this is safe while etcd runs. */
@@ -115,9 +127,10 @@ export class DataChecks {
     const isReenrolled =
       identity !== undefined && (await awaitsCoordinatorTakeover(this.host, spec, identity));
     const trusted = isReenrolled ? withoutPeerPins(spec) : spec;
+    const futile = new FutileQueries(this.host.clock, new Map());
     const [end, peers = []] = await Promise.all([
       this.wal.read(spec),
-      identity && observePeers(this.host, { spec: trusted, identity, light: false }),
+      identity && observePeers(this.host, { spec: trusted, identity, light: false, futile }),
     ]);
     await this.positions.learn(spec.memberId, peers);
     if (end.position !== undefined) await this.positions.compare(spec.memberId, end.position, undefined);
@@ -140,14 +153,18 @@ export class DataChecks {
   }
 
   /** After a slow read, the next call compares the logs, with the cluster as it is by then. */
-  private async checkWal(spec: MemberSpec, cluster: ServingCluster | undefined): Promise<void> {
+  private async checkWal(
+    spec: MemberSpec,
+    cluster: ServingCluster | undefined,
+    waitMs: number,
+  ): Promise<void> {
     this.walRead ??= { end: this.wal.read(spec), isSettled: false };
     const read = this.walRead;
     const settled = Promise.allSettled([read.end]).then(() => {
       read.isSettled = true;
     });
     const finished = new AbortController();
-    await Promise.race([settled, this.host.clock.sleep(quickCheckMs, finished.signal).catch(() => {})]);
+    await Promise.race([settled, this.host.clock.sleep(waitMs, finished.signal).catch(() => {})]);
     finished.abort();
     if (!read.isSettled) {
       void settled.then(this.onRead);

@@ -152,11 +152,12 @@ export class Observer {
     mode: ObservationMode,
   ): Promise<{ observation: ClusterObservation; observed: ObservedState }> {
     const watched = this.hostReadCache.forPoll(mode.light);
-    const stored = await readStoredState(watched, this.files, spec, identity, mode.light);
-    // After a boot, the disk is read while the first queries wait for the other hosts.
+    const stored = await readStoredState(watched, spec, identity, mode.light);
+    // A light poll would wait for each dead host in turn, only to be repeated in full.
+    if (mode.light && stored.state.kind !== 'active')
+      return this.observe(spec, identity, { ...mode, light: false });
     const isStartDue =
       stored.state.kind === 'conditionFailed' && stored.journal === undefined && spec.hold === undefined;
-    if (isStartDue && this.quorum === undefined) this.data.readAhead(spec);
     // Close the etcd connections if this node has been removed from the cluster, because they stay open even after the
     // node's certificates are revoked. If the node were added back, the agent could use such a connection to add its
     // member too early, before the local etcd was able to start.
@@ -165,10 +166,14 @@ export class Observer {
     if (this.dns.takeChange()) this.cluster.disconnect();
     const startedMs = this.nowMs;
     const running = this.maintenance.runningStep();
-    const [observation, lookups] = await Promise.all([
+    const lookupsFor = this.dns.startLookups(spec, mode.light);
+    const [observation] = await Promise.all([
       this.cluster.poll(spec, identity, stored, mode.light),
-      this.dns.lookups(spec, mode.light),
+      // After a boot, the disk is checked during the first queries, so that one observation can decide the start.
+      isStartDue && this.quorum === undefined && this.data.readAhead(spec),
     ]);
+    if (observation === undefined) return this.observe(spec, identity, { ...mode, light: false });
+    const lookups = await lookupsFor(observation.peers);
     if (mode.refresh) {
       this.alarms.forget();
       this.access.forget();
@@ -265,7 +270,7 @@ export class Observer {
       ...storage,
       versionBlocker,
       certificate: certificateFacts(files.certificatesExpiry, this.host.clock.now()),
-      ...addressFacts(spec, observation, lookups, this.host.machine.addresses()),
+      ...addressFacts(spec, lookups, this.host.machine.addresses()),
     });
     const own = deriveLocalEtcd(spec, observation, service);
     // An operator's override must be read before the WAL tracker learns that etcd serves, and replaces it.

@@ -1,13 +1,13 @@
 /** The local state that an observation reads before it queries the cluster. */
 import type { ServiceState } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
+import { clientCredentials } from '../../certificates/client-certificate.js';
 import { awaitsCoordinatorTakeover } from '../../certificates/replaced-coordinator.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { pendingReplaceRequest, type StoredHealState } from '../../host/state/heal-store.js';
 import type { RepairJournal } from '../../host/state/repair-journal.js';
 import type { DataDirRecord, StoredIdentity } from '../../host/state/store.js';
 import type { ObservedState } from '../plan/observed-state.js';
-import type { NodeFilesReader } from './checks/node-files.js';
 import type { Credentials } from './cluster/etcd-clients.js';
 
 export interface StoredState {
@@ -24,17 +24,16 @@ export interface StoredState {
 
 export async function readStoredState(
   watched: AgentHost,
-  nodeFiles: NodeFilesReader,
   spec: MemberSpec,
   identity: StoredIdentity,
   light: boolean,
 ): Promise<StoredState> {
-  const { heal, store, services, clock } = watched;
-  const [memory, journal, record, { credentials }, state] = await Promise.all([
+  const { heal, store, services } = watched;
+  const [memory, journal, record, credentials, state] = await Promise.all([
     heal.read(),
     heal.journal(),
     store.dataDirRecord(),
-    nodeFiles.read(watched, spec, clock.monotonicMs()),
+    clientCredentials(watched),
     light ? services.observeCached() : services.observe(),
   ]);
   // Ignore the repair journal if it predates the cluster's most recent bootstrap.

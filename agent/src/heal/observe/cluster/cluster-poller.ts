@@ -16,6 +16,7 @@ import type { ServedReadTracker } from './served-reads.js';
 export class ClusterPoller {
   readonly lastQuorum = new LastQuorumTracker();
   private readonly respondedMs = new Map<string, number>();
+  private readonly interruptions = new Set<() => void>();
   private readonly clients: EtcdClients;
   private readonly backgroundProbe: BackgroundProbe;
 
@@ -29,21 +30,24 @@ export class ClusterPoller {
     this.backgroundProbe = new BackgroundProbe(host.clock, onResponse);
   }
 
+  /** Returns undefined if etcd was active at first, and the poll was interrupted. */
   async poll(
     spec: MemberSpec,
     identity: StoredIdentity,
     { credentials, journal, state, pid, isReenrolled, watched }: StoredState,
     light: boolean,
-  ): Promise<ClusterObservation> {
+  ): Promise<ClusterObservation | undefined> {
     const { clock } = this.host;
     const at = clock.now();
     const fromMs = clock.monotonicMs();
-    const isStarting = state.kind !== 'active' && journal === undefined;
+    const isStarting = state.kind !== 'active';
     const ownRuns = state.kind === 'active' || state.kind === 'activating';
     const others = spec.agents
       .map(({ name }) => name)
       .filter((name) => name !== spec.node && !spec.unwanted.includes(name));
-    const observation = await observeCluster(this.host, {
+    // A repair changes the number of voters, so the nodes do not show whether a quorum is possible.
+    const voters = ownRuns || journal !== undefined ? [] : others;
+    const queries = observeCluster(this.host, {
       spec: isReenrolled ? withoutPeerPins(spec) : spec,
       identity,
       credentials,
@@ -53,8 +57,10 @@ export class ClusterPoller {
       ownEndpoint: await localEndpoint(watched, spec),
       ownRuns,
       light,
-      ...(isStarting && { futile: new FutileQueries(clock, this.respondedMs, ownRuns ? [] : others) }),
+      ...(isStarting && { futile: new FutileQueries(clock, this.respondedMs, voters) }),
     });
+    const observation = await (isStarting ? queries : this.unlessInterrupted(queries));
+    if (observation === undefined) return undefined;
     const untilMs = clock.monotonicMs();
     this.history.add(observation, untilMs, fromMs);
     this.lastQuorum.add(spec, observation, fromMs, untilMs);
@@ -63,8 +69,21 @@ export class ClusterPoller {
     return observation;
   }
 
+  /** Call this when the service has changed. A poll of a running member waits for every dead host, but a start must not. */
+  interrupt(): void {
+    for (const interrupt of this.interruptions) interrupt();
+  }
+
   /** Closes the etcd connections. The next poll opens new ones. */
   disconnect(): void {
     this.clients.close();
+  }
+
+  private unlessInterrupted<T>(queries: Promise<T>): Promise<T | undefined> {
+    return new Promise((resolve, reject) => {
+      const interrupt = (): void => resolve(undefined);
+      this.interruptions.add(interrupt);
+      queries.then(resolve, reject).finally(() => this.interruptions.delete(interrupt));
+    });
   }
 }

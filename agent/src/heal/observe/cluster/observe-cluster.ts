@@ -233,7 +233,7 @@ async function observeEndpoint(
   const [[status, responseMs], [list, readMs], local] = await Promise.all([
     timed(host, () => unlessFutile(queryStatus())),
     timed(host, () => unlessFutile(admin.memberList({ linearizable: true }))),
-    locally ? orFailure(admin.memberList({ linearizable: false })) : undefined,
+    locally ? unlessFutile(admin.memberList({ linearizable: false })) : undefined,
   ]);
   const permitted = refused ? false : undefined;
   const why = [...failures].join('; ');

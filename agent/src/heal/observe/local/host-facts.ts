@@ -4,7 +4,6 @@ import type { AgentHost } from '../../../host/agent-host.js';
 import { hasLocalAddress } from '../../../member/addresses.js';
 import { dnsFacts, type NodeDnsLookup } from '../../plan/guards/dns-rules.js';
 import { journalBytesMin } from '../../plan/guards/guards.js';
-import type { ClusterObservation } from '../cluster/observe-cluster.js';
 import type { HostFacts } from '../derive-state.js';
 
 export async function storageFacts(
@@ -30,11 +29,9 @@ type AddressFacts = Pick<HostFacts, 'addressHere' | 'dnsProblem'>;
 
 export function addressFacts(
   spec: MemberSpec,
-  { peers }: ClusterObservation,
   lookups: readonly NodeDnsLookup[],
   local: readonly string[],
 ): AddressFacts {
-  const running = peers.filter(({ kind }) => kind === 'up').map(({ node }) => node);
-  const { problem, pointsElsewhere } = dnsFacts(lookups, { self: spec.node, running }, local);
+  const { problem, pointsElsewhere } = dnsFacts(lookups, spec.node, local);
   return { addressHere: hasLocalAddress(spec, local) && !pointsElsewhere, dnsProblem: problem };
 }

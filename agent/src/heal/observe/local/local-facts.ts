@@ -40,7 +40,8 @@ import type {
 
 /** Maximum number of bytes to read from the end of the etcd log. Must be large enough to span several etcd restarts. */
 const logTailBytesMax = 1024 * 1024;
-const walChunkBytes = 1024 * 1024;
+/** A record that spans two chunks is copied, so smaller chunks need more garbage collection and more memory. */
+const walChunkBytes = 4 * 1024 * 1024;
 const databaseChunkBytes = 4 * 1024 * 1024;
 
 export async function dataDirFacts(

@@ -16,13 +16,12 @@ export interface DnsFacts {
 }
 
 /**
- * Evaluates the names of this node and of the `running` peers. Other peers are ignored, because the record of a dead
- * host may have been deleted, and that must not block repairs.
+ * Evaluates the names of this node and of the running peers.
  * @param local the IP addresses of this host
  */
 export function dnsFacts(
   lookups: readonly NodeDnsLookup[],
-  { self, running }: { readonly self: string; readonly running: readonly string[] },
+  self: string,
   local: readonly string[],
 ): DnsFacts {
   const foreign = lookups.find(
@@ -34,9 +33,7 @@ export function dnsFacts(
       problem: `${foreign.name} resolves to ${foreign.addresses.join(', ')}, which is not an address of this host`,
       pointsElsewhere: true,
     };
-  const failed = lookups.find(
-    ({ node, error }) => error !== undefined && (node === self || running.includes(node)),
-  );
+  const failed = lookups.find(({ error }) => error !== undefined);
   return { problem: failed && `cannot resolve ${failed.name}: ${failed.error}`, pointsElsewhere: false };
 }
 

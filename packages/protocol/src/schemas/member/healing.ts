@@ -90,6 +90,7 @@ export const peerViewSchema = z.strictObject({
   node: nameSchema,
   /** The generation of the agent's spec. Until a spec is applied, this is 0 and the IDs below are null. */
   generation: z.int().min(0),
+  /** Also null until the agent has observed the cluster. */
   bootstrapId: z.uuid().nullable(),
   clusterId: hexIdSchema.nullable(),
   /** Nodes that the agent's current spec excludes from the cluster. */
