@@ -91,11 +91,12 @@ function defineTests(lab: Lab): void {
     await application.waitForWrite(host);
   }
 
-  async function expectFullDiskNamed(path: string): Promise<void> {
+  async function expectDiskNamed(problem: string, next: string): Promise<void> {
     const status = async () => (await lab.coordinator(['status'])).stdout;
-    await expect.poll(status, { timeout: waitMsMax }).toContain('[systemDiskFull]');
-    expect(await status()).toContain(`df -h ${path}`);
-    await lab.expect(3, 'status');
+    await expect
+      .poll(status, { timeout: waitMsMax, interval: 3_000 })
+      .toContain(`the file system of ${problem}`);
+    expect((await lab.expect(3, 'status')).stdout).toContain(`next: on etcd2: ${next}`);
   }
 
   async function expectUnharmed(): Promise<void> {
@@ -119,10 +120,9 @@ function defineTests(lab: Lab): void {
       await restartAgent();
       await refill();
     }
-    expect((await host.run('etcd-agent', 'status')).stdout).not.toContain('not running');
     await expectTemporaryUnitRuns();
     await expectVerifiedBoot();
-    await expectFullDiskNamed('/var/lib/etcd-agent');
+    await expectDiskNamed('/var/lib/etcd-agent is full', 'df -h /var/lib/etcd-agent');
     await expectRestarted(restartThroughAgent);
     await host.must('rm', '-r', `${rootDisk}/filler`);
     await expectUnharmed();
@@ -136,6 +136,7 @@ function defineTests(lab: Lab): void {
     await host.must('systemctl', 'stop', 'etcd-agent');
     expect(await unitProperty(host, 'etcd-agent', 'Result')).toBe('success');
     await expectVerifiedBoot();
+    await expectDiskNamed('/var/lib/etcd-agent is read-only', 'findmnt -T');
     remount('rw');
     await expectVerifiedBoot();
     await expectUnharmed();
@@ -146,11 +147,13 @@ function defineTests(lab: Lab): void {
     ['a crash', crashEtcd],
     ['a restart by the agent', restartThroughAgent],
   ])('with a full /run, etcd starts after %s, and status names the directory', async (_, restart) => {
+    // The agent reserves space when it starts.
     await restartAgent();
     await host.must('mount', '-o', 'remount,size=64m', '/run');
     await fill('/run');
-    await expectFullDiskNamed('/run/etcd-agent');
     await expectRestarted(restart);
+    await fill('/run');
+    await expectDiskNamed('/run/etcd-agent is full', 'df -h /run/etcd-agent');
     await host.must('rm', '-r', '/run/filler');
     await expectUnharmed();
   });

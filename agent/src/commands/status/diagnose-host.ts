@@ -185,7 +185,8 @@ function memberProblems(host: HostState): Problem[] {
   const observed = observedConditions(host);
   const current = Object.keys(observed).filter((rule) => observed[rule as WaitRule]);
   const reported = (activity?.waiting ?? []).filter(
-    ({ rule }) => isWaitRule(rule) && observed[rule] !== false,
+    ({ rule }) =>
+      isWaitRule(rule) && observed[rule] !== false && !host.stateProblems.some(({ id }) => id === rule),
   );
   const waits: WaitReason[] = [...reported, ...current.map((rule) => ({ rule, reason: '' }))];
   const lasting = [...current, ...(activity?.degrading ?? []), 'hostSilent'];

@@ -28,6 +28,7 @@ import {
   serviceManagerOf,
 } from '../../host/config.js';
 import { lostSpecText } from '../../host/state/lost-spec.js';
+import { findUnusableDisk } from '../../host/state/state-disk.js';
 import { StateError } from '../../host/state/state-file.js';
 import { hasLocalAddress } from '../../member/addresses.js';
 import { etcdBinaryPath } from '../../member/binary/etcd-binary.js';
@@ -36,7 +37,6 @@ import { activityFile } from '../../reconciler/watchdog/activity-report.js';
 import type { EtcdctlFacts, StatusFacts } from './facts.js';
 import { queryMembers } from './query-members.js';
 import type { StoredState } from './read-state.js';
-import { stateDiskProblems } from './state-disk.js';
 
 type Host = Pick<AgentHost, 'config' | 'files' | 'paths'> & {
   readonly services: Pick<AgentHost['services'], 'kind'>;
@@ -63,6 +63,7 @@ export async function observeStatus(
     credentials && observeEtcdctl(host, credentials, spec?.etcd.version, environment),
   ]);
   const agentPid = state.agentPid ?? (await confirmAgentPid(host, activity?.pid));
+  const unusableDisk = await findUnusableDisk(config);
   const addresses = localAddresses().map(({ address }) => address);
   const endpoint = probes?.find(({ isLocal }) => isLocal)?.endpoint;
   const queried = /\/\/\[?(.*?)\]?:\d+$/.exec(endpoint ?? '')?.[1] ?? '';
@@ -89,7 +90,7 @@ export async function observeStatus(
     etcdctl,
     configProblems: problems.map(formatConfigProblem),
     stateProblems: [
-      ...(await stateDiskProblems(config.stateDir)),
+      ...(unusableDisk ? [{ id: 'stateDiskUnusable' as const, ...unusableDisk }] : []),
       ...state.errors.map((error) => ({
         id: 'stateFileDamaged' as const,
         what: error.message,

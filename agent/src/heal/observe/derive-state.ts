@@ -37,7 +37,6 @@ export type HostFacts = Pick<
   | 'freeBytes'
   | 'freeInodes'
   | 'stateBytes'
-  | 'fullDirectory'
   | 'ioPressure'
   | 'versionBlocker'
 >;

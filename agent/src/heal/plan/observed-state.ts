@@ -106,8 +106,6 @@ export interface LocalNodeFacts {
    */
   readonly freeBytes: number;
   readonly stateBytes: number;
-  /** The agent's state or run directory, if its file system is full. */
-  readonly fullDirectory?: string | undefined;
   /** On the data directory's file system. Undefined if unknown or unlimited. */
   readonly freeInodes?: number | undefined;
   /**

@@ -1,8 +1,12 @@
-/** Reports damaged state files while the agent still runs from its cached copies, because its next start would fail. */
-import { timers } from '@etcd-agent/protocol';
+/**
+ * Reports damaged state files while the agent still runs from its cached copies, because its next start would fail.
+ * Also reports a disk on which the agent cannot write its files.
+ */
+import { type DecisionEvidence, timers } from '@etcd-agent/protocol';
 import type { ActiveConditions } from '../../heal/active-conditions.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { Loop } from '../../host/loop.js';
+import { findUnusableDisk } from '../../host/state/state-disk.js';
 import { StateError } from '../../host/state/state-file.js';
 import { checkStateFiles } from './check-state-files.js';
 
@@ -14,24 +18,34 @@ const remedyCharsMax = 500;
 export function watchStateFiles(host: AgentHost, conditions: ActiveConditions): Pick<Loop, 'close'> {
   let suspected: readonly string[] = [];
 
-  async function check(): Promise<void> {
+  async function checkFiles(): Promise<void> {
     const errors = (await checkStateFiles(host)).filter((error) => error instanceof StateError);
     const confirmed = errors.find(({ path }) => suspected.includes(path));
     suspected = errors.map(({ path }) => path);
     if (confirmed === undefined) return conditions.clear('stateFileDamaged');
-    const { message, next } = confirmed;
-    conditions.raise(
-      'stateFileDamaged',
-      message,
-      next.length <= remedyCharsMax ? { remedy: next } : undefined,
-    );
+    conditions.raise('stateFileDamaged', confirmed.message, remedyEvidence(confirmed.next));
   }
 
+  async function checkDisk(): Promise<void> {
+    const disk = await findUnusableDisk(host.config);
+    if (disk === undefined) return conditions.clear('stateDiskUnusable');
+    conditions.raise('stateDiskUnusable', disk.what, remedyEvidence(disk.next));
+  }
+
+  const isSettled = (): boolean =>
+    suspected.length === 0 && conditions.find('stateDiskUnusable') === undefined;
   const loop = new Loop();
   loop.start(host.clock, {
-    iterate: check,
-    delayMs: () => (suspected.length === 0 ? timers.stateCheckMs : Math.min(recheckMs, timers.stateCheckMs)),
+    async iterate() {
+      await checkDisk();
+      await checkFiles();
+    },
+    delayMs: () => (isSettled() ? timers.stateCheckMs : Math.min(recheckMs, timers.stateCheckMs)),
     onError: (error) => host.log.error({ err: error }, 'cannot check the state files'),
   });
   return loop;
+}
+
+function remedyEvidence(remedy: string): DecisionEvidence | undefined {
+  return remedy.length <= remedyCharsMax ? { remedy } : undefined;
 }

@@ -153,6 +153,7 @@ const healingTitles: Record<WaitRule, string> = {
   historyNotCompacted: 'The key history is not compacted',
   snapshotsLeftBehind: 'Snapshots remain in a previous directory',
   hostCloned: 'A clone of the host is running',
+  stateDiskUnusable: 'The agent cannot write its files',
   stateFileDamaged: 'A state file is damaged',
   restoreFiles: "etcd's files were changed",
   rejoinFormer: 'The node missed a restore',

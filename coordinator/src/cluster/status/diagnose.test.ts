@@ -477,6 +477,13 @@ test('a crash is explained with the log command that the agent reports, or with 
   expect(stepsOf({ n1: { healing: { seen } } })).toMatch(/on n1, .*: tail etcd.log$/);
 });
 
+test("a full disk below the agent's files is named, unless a full data disk explains it", () => {
+  const full = waitOf('stateDiskUnusable', { remedy: 'df -h /run' });
+  expect(stepsOf({ n1: { waits: [full] } })).toBe('on n1: df -h /run');
+  const { problems } = diagnosisOf({ n1: { waits: [full, waitOf('lowDiskSpace')] } });
+  expect(problems.map(({ id }) => id)).toEqual(['lowDiskSpace']);
+});
+
 test('an agent that keeps restarting is a note, which changes no exit code', () => {
   const staged = {
     n1: { healing: { seen: [{ what: 'agentFailures', text: 'failed 4 times (watchdog)' }] } },

@@ -76,6 +76,7 @@ const idByRule: Readonly<Record<WaitRule, CatalogId>> = {
   disarmNoSpace: 'maintenancePending',
   quotaFull: 'quotaNearlyFull',
   stateFileDamaged: 'stateFileDamaged',
+  stateDiskUnusable: 'stateDiskUnusable',
   diskStalled: 'diskStalled',
   databaseLocked: 'databaseLocked',
   hostCloned: 'hostCloned',
@@ -139,7 +140,7 @@ export function problemIdOf(
   // etcdutl writes a log that ends in term 1, and a member that has seen an election is past it.
   const isNewLog = rule === 'rejoinRolledBack' && evidence?.term === '1';
   if (!hasQuorum && (rule === 'foreignData' || isNewLog)) return 'restoredByHand';
-  if (rule === 'lowDiskSpace') return evidence?.disk === 'system' ? 'systemDiskFull' : rule;
+  if (rule === 'lowDiskSpace') return rule;
   if (rule === 'writesLost' && evidence?.hasNoWrites === true) return 'logForked';
   // The agent offers the override only while etcd is stopped.
   if (rule === 'damagedDatabase' && evidence?.override === undefined) return 'damageNotRepaired';

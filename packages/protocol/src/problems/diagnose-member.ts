@@ -60,7 +60,7 @@ function impliedHostFaults({ waits, serves }: MemberReport, hasQuorum: boolean):
   return waits.flatMap((wait) => {
     const fault = { ...wait, rule: 'etcdCrashes', reason: wait.reason.replace(/; .*/s, '') };
     if (wait.evidence?.hasBadBlock) return { ...fault, cause: 'diskFails' };
-    const isFull = problemIdOf(wait) === 'lowDiskSpace' && !ids.includes('noSpaceForRepair');
+    const isFull = wait.rule === 'lowDiskSpace' && !ids.includes('noSpaceForRepair');
     return isFull ? { ...fault, cause: wait.cause ?? 'diskFull' } : [];
   });
 }
@@ -74,9 +74,18 @@ export function isFault({ group }: Pick<MemberFinding, 'group'>): boolean {
   return group !== 'cluster' && group !== 'node';
 }
 
+/** The agent's files are often on the data disk. */
+const diskProblems: readonly CatalogId[] = [
+  'diskReadOnly',
+  'diskFull',
+  'noSpaceForRepair',
+  'stateDiskFull',
+  'lowDiskSpace',
+];
+
 function explains(cause: MemberFinding, { id, group, member }: MemberFinding): boolean {
   if (id === 'lowDiskSpace') return cause.id === 'diskFull' || cause.id === 'noSpaceForRepair';
-  if (id === 'systemDiskFull') return cause.id === 'stateDiskFull';
+  if (id === 'stateDiskUnusable') return diskProblems.includes(cause.id);
   // Its step would write below the absent mount.
   if (id === 'snapshotsLeftBehind') return cause.id === 'snapshotDirUnavailable';
   if (id === 'quorumLost') return cause.id === 'missedRestore';

@@ -68,13 +68,6 @@ export const nodeReports = {
     consequence: 'etcd exits when its disk is full',
     actions: freeDiskSpace,
   },
-  systemDiskFull: {
-    cause: "the disk that holds the agent's own files is full",
-    consequence: 'Repairs and changes of the member can fail',
-    actions: ({ hosts, evidence }) => [
-      taskAction(hosts, 'free up disk space', `df -h ${shellQuote(String(evidence.path ?? '/'))}`),
-    ],
-  },
   hostCloned: {
     cause: "another host runs from a copy of this node's disk",
     consequence: "The original needs no repair, but the clone holds this node's private keys and data",
@@ -85,6 +78,11 @@ export const nodeReports = {
   stateFileDamaged: {
     cause: "one of the agent's state files is damaged",
     consequence: 'The agent may not start again',
+    actions: reportedRemedy,
+  },
+  stateDiskUnusable: {
+    cause: 'the agent cannot write its own files',
+    consequence: 'Repairs and changes of the member can fail',
     actions: reportedRemedy,
   },
   dependentUnitDown: {

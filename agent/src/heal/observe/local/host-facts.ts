@@ -3,26 +3,20 @@ import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { hasLocalAddress } from '../../../member/addresses.js';
 import { dnsFacts, type NodeDnsLookup } from '../../plan/guards/dns-rules.js';
-import { journalBytesMin } from '../../plan/guards/guards.js';
 import type { HostFacts } from '../derive-state.js';
 
 export async function storageFacts(
   { files, machine, paths }: AgentHost,
   { etcd }: MemberSpec,
-): Promise<Pick<HostFacts, 'freeBytes' | 'freeInodes' | 'stateBytes' | 'fullDirectory' | 'ioPressure'>> {
-  const [freeBytes, freeInodes, stateBytes, runBytes, pressure] = await Promise.all([
+): Promise<Pick<HostFacts, 'freeBytes' | 'freeInodes' | 'stateBytes' | 'ioPressure'>> {
+  const [freeBytes, freeInodes, stateBytes, pressure] = await Promise.all([
     files.freeBytes(etcd.dataDir).catch(() => 0),
     files.freeInodes(etcd.dataDir).catch(() => undefined),
-    files.freeBytes(paths.stateDir).catch(() => undefined),
-    files.freeBytes(paths.runDir).catch(() => undefined),
+    files.freeBytes(paths.stateDir).catch(() => 0),
     machine.pressure('io'),
   ]);
   const ioPressure = pressure.kind === 'known' ? pressure.someAvg10 : undefined;
-  const fullDirectory = [
-    { path: paths.stateDir, freeBytes: stateBytes },
-    { path: paths.runDir, freeBytes: runBytes },
-  ].find((each) => each.freeBytes !== undefined && each.freeBytes < journalBytesMin)?.path;
-  return { freeBytes, freeInodes, stateBytes: stateBytes ?? 0, fullDirectory, ioPressure };
+  return { freeBytes, freeInodes, stateBytes, ioPressure };
 }
 
 type AddressFacts = Pick<HostFacts, 'addressHere' | 'dnsProblem'>;

@@ -206,7 +206,7 @@ export function guardFreeSpace(
  * Free disk space needed for the repair journal, event log and healing state. The agent writes these files repeatedly
  * during a repair.
  */
-export const journalBytesMin = 4 * 1024 * 1024;
+const journalBytesMin = 4 * 1024 * 1024;
 /** Free space that a new member needs in addition to its database, mainly for two 64 MiB WAL segments. */
 const freeSpaceBytesMin = 160 * 1024 * 1024;
 

@@ -47,13 +47,3 @@ it('an exit with ENOSPC is blamed on the inodes only if they have run out', () =
   expect(crashCause(observed({ exits, localNode: localNode({ freeInodes: 0 }) }))).toBe('noInodes');
   expect(crashCause(observed({ exits }))).toBe('diskFull');
 });
-
-it("a full disk below the agent's own files is named, unless it is also the data disk", () => {
-  const fullDirectory = '/var/lib/etcd-agent';
-  expect(reasons({ localNode: localNode({ fullDirectory }) })).toEqual([
-    'the file system of /var/lib/etcd-agent is full',
-  ]);
-  expect(reasons({ localNode: localNode({ fullDirectory, freeBytes: 0 }) })).toEqual([
-    expect.stringContaining('the data disk'),
-  ]);
-});

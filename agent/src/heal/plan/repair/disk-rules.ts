@@ -4,17 +4,9 @@ import { formatBytes } from '@etcd-agent/protocol';
 import type { ObservedState } from '../observed-state.js';
 import { type HealOutcome, noAction, reportOutcome } from '../step.js';
 
-export function lowDiskSpaceRule(observed: ObservedState): HealOutcome {
-  const { removedBy, fullDirectory: path } = observed.localNode;
-  if (removedBy !== undefined) return noAction;
-  const outcome = evaluateEtcdDisks(observed);
-  if (outcome.kind !== 'nothing' || path === undefined) return outcome;
-  return reportOutcome('lowDiskSpace', `the file system of ${path} is full`, { disk: 'system', path });
-}
-
 /** Applies the limits of `coordinator check`. */
-function evaluateEtcdDisks({ localNode, data }: ObservedState): HealOutcome {
-  if (data.kind === 'unknown') return noAction;
+export function lowDiskSpaceRule({ localNode, data }: ObservedState): HealOutcome {
+  if (data.kind === 'unknown' || localNode.removedBy !== undefined) return noAction;
   const { walDisk } = data;
   const outcome = evaluateDisk('data', localNode, dataDiskBytesMin);
   if (outcome.kind !== 'nothing' || walDisk === undefined || walDisk.unmounted !== undefined) return outcome;
