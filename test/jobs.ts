@@ -8,7 +8,7 @@ export const unitTests = [
   '{agent,coordinator,packages/*}/src/**/*.test.ts',
   'test/unit/**/*.test.ts',
   'scripts/**/*.test.mjs',
-  'packaging/{contents,let-etcd-start,source-version}.test.mjs',
+  'packaging/{contents,keep-tmp-access,let-etcd-start,source-version}.test.mjs',
 ];
 
 /** The `core` suite of `npm test`, which starts real processes and a real cluster. */
