@@ -134,6 +134,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/lost-cluster.test.ts': 150,
   'test/hosts/lost-coordinator.test.ts': 220,
   'test/hosts/names.test.ts': 160,
+  'test/hosts/new-disk.test.ts': 260,
   'test/hosts/node-status.test.ts': 130,
   'test/hosts/ordinary-year.test.ts': 900,
   'test/hosts/outages.test.ts': 400,

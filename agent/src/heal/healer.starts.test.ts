@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Mutex } from '../host/mutex.js';
+import { WalTracker } from '../member/data/wal-tracker.js';
 import { Healer } from './healer.js';
 import { defaultHealerDependencies } from './healer-dependencies.js';
 import { WalCheck } from './observe/checks/wal-check.js';
@@ -24,7 +25,7 @@ it('the start after a defragmentation discards the cached WAL check and is repor
     () => undefined,
     new Mutex(),
     () => reportedPids.push(node.pid),
-    { isIntact: async () => true } as never,
+    Object.assign(new WalTracker(host), { isIntact: async () => true }),
     defaultHealerDependencies,
   );
   const forget = vi.spyOn(WalCheck.prototype, 'forget');

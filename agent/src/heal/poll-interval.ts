@@ -56,6 +56,7 @@ export function isQuiet({ observed, plan }: HealAssessment): boolean {
     service.kind === 'active' &&
     own.kind === 'answers' &&
     own.healthy &&
+    !observed.data.isHidden &&
     durations.dataGone === undefined
   );
 }

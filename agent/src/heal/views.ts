@@ -12,6 +12,7 @@ import type { MaintenanceState } from './observe/maintenance-state.js';
 import { isQueuedForDefrag, maintenanceScope } from './plan/maintenance/maintenance-scope.js';
 import type { ObservedState } from './plan/observed-state.js';
 import { waitsAndReports } from './plan/plan-heal.js';
+import { hiddenFilesText } from './plan/repair/hidden-files-rule.js';
 
 /** The part of the healer's interface that is used to report this agent's status. */
 interface Healer {
@@ -227,7 +228,8 @@ function sentences(assessment: HealAssessment): HealStatus['seen'] {
   return lines.map(([what, text]) => ({ what, text }));
 }
 
-function dataSentence({ kind, why, wal, content, fileSystem }: ObservedState['data']): string {
+function dataSentence({ kind, why, wal, content, fileSystem, isHidden }: ObservedState['data']): string {
+  if (isHidden) return hiddenFilesText;
   if (kind === 'unknown') return `cannot inspect the data directory: ${why}`;
   const where = fileSystem === 'other' ? ' (the file system has changed)' : '';
   if (kind === 'missing') return `the data directory is missing${where}`;

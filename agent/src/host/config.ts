@@ -253,6 +253,8 @@ export function agentPaths(config: AgentConfig) {
      * deleted, so a separate copy is kept here.
      */
     observedLog: join(config.runDir, 'seen-log'),
+    /** Identifies the data files of the running etcd. */
+    openFiles: join(config.runDir, 'open-files.json'),
     /** The settings, CAs and binary that the running etcd was started with. */
     startedWith: join(config.runDir, 'started-with'),
     /** What the running agent is doing and waiting for. `etcd-agent status` reads it. */

@@ -74,6 +74,7 @@ export async function startReconciler(
   await followedLog.takeOver();
   await noteUncheckedDisk(host);
   const healer = await Healer.open(host, identity, mutex, onStart, followedLog, parts);
+  followedLog.onDisplaced = () => healer.wake();
   const onOperatorStart = () => {
     healer.noteStart();
     onStart();
@@ -134,6 +135,12 @@ export async function startReconciler(
     healer.conditions.track(waits, assessment?.observed.pause !== undefined);
   }
 
+  /** A copy that hides the files of the running etcd must not be recorded as its data directory. */
+  async function showsUnusedCopy({ dataDirStage, spec, service }: LocalObservation): Promise<boolean> {
+    if (dataDirStage !== 'none' || spec === undefined || service.pid === undefined) return false;
+    return followedLog.openFiles.areDisplaced(spec.etcd.dataDir, service.pid);
+  }
+
   async function tick(): Promise<void> {
     const retirement = await host.store.retirement();
     if (retirement !== undefined) return refuseStart(host, retirement);
@@ -142,7 +149,8 @@ export async function startReconciler(
     const serviceState = services.observeCached();
     const view = await observeLocal(watched, () => serviceState);
     await host.dependents?.follow(await serviceState, () => isFullMember(host), healer.events);
-    const local = narrow(view, clock.monotonicMs() < busyUntilMs);
+    const dataDirStage = (await showsUnusedCopy(view)) ? 'begun' : view.dataDirStage;
+    const local = narrow({ ...view, dataDirStage }, clock.monotonicMs() < busyUntilMs);
     const decided = planReconcile(local);
     for (const step of decided.steps) {
       await executeReconcileStep(host, step);

@@ -12,6 +12,7 @@ import { isEtcdRunning, localMemberId } from '../heal/plan/conditions.js';
 import { failedGuards, guardQuorumWithout, voterCountsWithout } from '../heal/plan/guards/guards.js';
 import { guardPrecedence, noStopClaim } from '../heal/plan/guards/precedence.js';
 import type { ObservedState } from '../heal/plan/observed-state.js';
+import { hiddenFilesText } from '../heal/plan/repair/hidden-files-rule.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { lockFailureReason, membershipLock, withClusterLock } from '../member/cluster-lock.js';
 import { resolveBinarySelector } from '../member/install/activate-binary.js';
@@ -151,7 +152,9 @@ async function evaluateRestart(healer: Healer, request: RestartRequest, version:
       own.kind === 'answers' ? 'etcd is responding' : 'etcd is not responding',
     ),
     // Refuse to restart if the WAL is missing, because etcd would not come back up.
-    guard('data', data.wal.kind === 'present', walDescriptions[data.wal.kind]),
+    data.isHidden
+      ? guard('data', false, hiddenFilesText)
+      : guard('data', data.wal.kind === 'present', walDescriptions[data.wal.kind]),
     guard(
       'version',
       blocker === undefined,

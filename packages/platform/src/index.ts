@@ -27,6 +27,7 @@ export {
   type Mount,
   mayBeSameFileSystem,
   mountAt,
+  mountPointIn,
   readMounts,
   unmountedInFstab,
 } from './files/mounts.js';

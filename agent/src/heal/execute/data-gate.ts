@@ -12,14 +12,17 @@ import {
 import type { EventLog } from '../../host/state/events.js';
 import type { StoredIdentity } from '../../host/state/store.js';
 import type { WalTracker } from '../../member/data/wal-tracker.js';
+import { summarizeService } from '../../member/service/summarize-service.js';
 import type { HealAssessment } from '../assessment.js';
 import { deriveIdentity } from '../observe/derive-state.js';
+import { hasHiddenFiles } from '../observe/local/hidden-files.js';
 import { dataDirFacts } from '../observe/local/local-facts.js';
 import type { Observer } from '../observe/observer.js';
 import { isStopped } from '../plan/conditions.js';
 import { findDatabaseHazards, findHazards, type HazardFacts, offlineDefragText } from '../plan/hazards.js';
 import type { DatabaseFacts } from '../plan/observed-state.js';
 import { damageRefusal } from '../plan/repair/database-rules.js';
+import { hiddenFilesText } from '../plan/repair/hidden-files-rule.js';
 
 /** A start that the coordinator requests holds the agent's mutex, and must finish within the call's timeout. */
 const requestedCheckMsMax = 10_000;
@@ -44,6 +47,7 @@ export class DataGate {
 
   /** Call this before stopping an etcd that is to be started again. */
   async refuseKnownHazards(reason: RequestedReason, spec: MemberSpec): Promise<void> {
+    await this.refuseHiddenFiles('stop', spec);
     const database = await this.parts.observer.database.knownDamage(spec.etcd.dataDir);
     const decision = decideDataUse(reason, findHazards({ ...(await this.storedFacts(spec)), database }));
     // The restart may activate another binary.
@@ -87,6 +91,8 @@ export class DataGate {
     { spec, observation }: Pick<HealAssessment, 'spec' | 'observation'>,
     node: string,
   ): Promise<OnlineDefragPermit> {
+    // etcd would create the new database in the visible directory, apart from its WAL.
+    if (node === spec.node) await this.refuseHiddenFiles('defragment', spec);
     const { database, credentials } = this.parts.observer;
     const { admin, status } = observation.endpoints.find((each) => each.node === node) ?? {};
     const dataDir = node === spec.node ? spec.etcd.dataDir : undefined;
@@ -97,6 +103,16 @@ export class DataGate {
         fileBytes: status.dbSizeBytes,
       };
     return { node, data: await this.permitDefrag(node, await database.checkRunning(member, dataDir)) };
+  }
+
+  private async refuseHiddenFiles(action: string, spec: MemberSpec): Promise<void> {
+    const { openFiles } = this.parts.walTracker;
+    const { pid } = summarizeService(await this.host.services.observeCached());
+    const { dataDir } = spec.etcd;
+    if (pid === undefined || !(await openFiles.areDisplaced(dataDir, pid))) return;
+    const { data } = await this.storedFacts(spec);
+    if (await hasHiddenFiles(this.host, openFiles, { dataDir, pid }, data))
+      throw new Fault('refused', `cannot ${action} ${spec.node}: ${hiddenFilesText}`, 'coordinator status');
   }
 
   private async permitDefrag(node: string, database: DatabaseFacts): Promise<DataPermit<'defrag'>> {

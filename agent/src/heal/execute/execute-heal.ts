@@ -63,7 +63,9 @@ export const stepsRequiringLock: ReadonlySet<HealStep['kind']> = new Set([
 export const healExecutors: Executors = {
   async beginRepair({ host, heal, spec, observed, decision }, { oldId }) {
     const { dataDir } = spec.etcd;
-    const { dir } = observed.data;
+    const { dir, isHidden } = observed.data;
+    // The operator has chosen to rebuild the member on the disk that hides its files.
+    if (isHidden) await recordFileSystems(host, spec.etcd);
     await heal.saveJournal({
       schema: 1,
       id: host.chance.uuid(),

@@ -8,6 +8,7 @@ import type { ServiceExit } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { StoredIdentity } from '../../host/state/store.js';
+import { findDiskChange } from '../../member/data/file-systems.js';
 import { independentMembers } from '../../member/data/independence.js';
 import type { WalTracker } from '../../member/data/wal-tracker.js';
 import { activeConditions } from '../plan/conditions.js';
@@ -44,6 +45,7 @@ import {
   deriveQuorumProbes,
 } from './derive-state.js';
 import { busyEtcdText } from './local/busy-etcd-detector.js';
+import { hasHiddenFiles } from './local/hidden-files.js';
 import { addressFacts, storageFacts } from './local/host-facts.js';
 import { certificateFacts, dataDirFacts } from './local/local-facts.js';
 import { ServiceHistory } from './local/service-history.js';
@@ -104,7 +106,7 @@ export class Observer {
     private readonly host: AgentHost,
     private readonly observationHistory: ObservationHistory,
     served: ServedReadTracker,
-    followedLog: WalTracker,
+    private readonly followedLog: WalTracker,
     /** Called when the local etcd starts responding again, becomes slow or recovers. */
     onResponse: () => void,
   ) {
@@ -164,6 +166,9 @@ export class Observer {
     if (this.wasRemoved) this.cluster.disconnect();
     // An open connection would keep using the old address for longer than etcd may stay unresponsive.
     if (this.dns.takeChange()) this.cluster.disconnect();
+    // The files of a new process are recorded before the poll, which can take seconds.
+    if (stored.pid !== undefined && !mode.light)
+      await this.followedLog.openFiles.areDisplaced(spec.etcd.dataDir, stored.pid);
     const startedMs = this.nowMs;
     const running = this.maintenance.runningStep();
     const lookupsFor = this.dns.startLookups(spec, mode.light);
@@ -275,6 +280,12 @@ export class Observer {
     const own = deriveLocalEtcd(spec, observation, service);
     // An operator's override must be read before the WAL tracker learns that etcd serves, and replaces it.
     const checks = await this.data.observe(spec, { service, own, cluster, data, journal }, observation, pid);
+    const isHidden = await hasHiddenFiles(watched, this.followedLog.openFiles, { dataDir, pid }, data);
+    const isBehind = checks.disk.kind === 'checked' && checks.disk.behind;
+    const diskChange =
+      isHidden || isBehind || checks.database?.kind === 'damaged'
+        ? await findDiskChange(this.host, dataDir, memory.fileSystem, isHidden).catch(() => undefined)
+        : undefined;
     this.service.noteResponse(own, service);
     const version = observation.endpoints.find(({ node }) => node === spec.node)?.status?.version;
     if (own.kind === 'answers' && own.clusterId === spec.cluster.clusterId && version !== undefined)
@@ -296,6 +307,8 @@ export class Observer {
       data: {
         ...data,
         started: data.startedHere || isListed,
+        ...(isHidden && { isHidden }),
+        ...(diskChange && { diskChange }),
         ...(await this.unresponsive.find(spec, own, journal?.joining === true, pid)),
       },
       ...checks,

@@ -14,6 +14,7 @@ import type {
   RaftPositionView,
 } from '@etcd-agent/protocol';
 import type { RepairJournal } from '../../host/state/repair-journal.js';
+import type { DiskChange } from '../../member/data/file-systems.js';
 import type { MaintenanceFacts } from './maintenance-facts.js';
 
 export interface ObservedState {
@@ -195,6 +196,10 @@ export interface DataDirFacts {
    */
   readonly nameCame: boolean;
   readonly fileSystem: 'same' | 'other' | 'neverSeen';
+  /** Set if the running etcd uses other files than those that the rest of these facts describe. */
+  readonly isHidden?: true;
+  /** Set only if the files are hidden, or if they may be an outdated copy. */
+  readonly diskChange?: DiskChange;
   /** The disk on which a new member would create its WAL. Omitted unless `walDir` is set. */
   readonly walDisk?: {
     readonly unmounted: string | undefined;

@@ -33,6 +33,7 @@ import { continueRepair } from './repair/continue-repair.js';
 import { damagedDatabaseRule, writesLostRule } from './repair/database-rules.js';
 import { lowDiskSpaceRule } from './repair/disk-rules.js';
 import { dataDisputedRule, membersDivergedRule } from './repair/divergence-rules.js';
+import { hiddenFilesRule } from './repair/hidden-files-rule.js';
 import {
   adoptMemberRule,
   etcdCrashesRule,
@@ -82,6 +83,7 @@ export const healRules: Readonly<Record<string, Rule>> = {
   dnsFailure: dnsFailureRule,
   wrongAddress: wrongAddressRule,
   accessDenied: accessDeniedRule,
+  filesHidden: hiddenFilesRule,
   damagedDatabase: damagedDatabaseRule,
   resumeRepair: (observed) =>
     observed.journal === undefined ? noAction : continueRepair(observed, observed.journal),
@@ -119,6 +121,7 @@ export const healRules: Readonly<Record<string, Rule>> = {
 /** The rules whose reports promise no step, and therefore stay true while an earlier rule acts or blocks. */
 const reportingRules: readonly string[] = [
   'accessDenied',
+  'filesHidden',
   'damagedDatabase',
   'membersDiverged',
   'etcdCrashes',

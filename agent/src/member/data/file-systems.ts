@@ -3,10 +3,16 @@
  * which it repairs, from an unmounted volume, which it must not write to.
  */
 
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Files } from '@etcd-agent/platform';
-import { FileError, ignoreErrors, mayBeSameFileSystem } from '@etcd-agent/platform';
+import {
+  FileError,
+  ignoreErrors,
+  isWithinDirectory,
+  mayBeSameFileSystem,
+  mountPointIn,
+} from '@etcd-agent/platform';
 import { Fault, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { StoredHealState } from '../../host/state/heal-store.js';
@@ -26,6 +32,44 @@ export async function compareFileSystems(
   const isWalSame =
     known.wal === undefined || (await machine.fileSystemOf(known.wal.path)).id === known.wal.id;
   return id === known.id && isWalSame ? 'same' : 'other';
+}
+
+export interface DiskChange {
+  /** The ID of the file system that held the data. */
+  readonly previous: string;
+  /** A mount point whose removal uncovers the previous files. */
+  readonly coveredBy?: string;
+  /** Set if that mount would move into a quarantine with the data. */
+  readonly isInsideMember?: true;
+}
+
+/**
+ * Describes how the data's file systems differ from the recorded ones, if they do.
+ * @param isInUse true if etcd has files open on the previous file system, which is then probably still mounted
+ */
+export async function findDiskChange(
+  { machine }: Pick<AgentHost, 'machine'>,
+  dataDir: string,
+  known: StoredHealState['fileSystem'],
+  isInUse: boolean,
+): Promise<DiskChange | undefined> {
+  if (known?.dataDir !== dataDir) return undefined;
+  const member = join(dataDir, 'member');
+  for (const name of ['wal', 'snap']) {
+    const { mountPoint } = await machine.fileSystemOf(join(member, name));
+    if (isWithinDirectory(mountPoint, member) && !known.wal?.id.startsWith(`${mountPoint} `))
+      return { previous: known.id, coveredBy: mountPoint, isInsideMember: true };
+  }
+  for (const { path, id: previous } of [{ path: dataDir, id: known.id }, ...(known.wal ? [known.wal] : [])]) {
+    const { id, mountPoint } = await machine.fileSystemOf(path);
+    if (id === previous) continue;
+    const before = mountPointIn(previous);
+    const isOnTop = mountPoint === before ? isInUse : isWithinDirectory(mountPoint, before);
+    // A path that reaches the mount through a symlink may have been switched to it.
+    const isCovered = isOnTop && mountPoint !== '/' && isWithinDirectory(path, mountPoint);
+    return { previous, ...(isCovered && { coveredBy: mountPoint }) };
+  }
+  return undefined;
 }
 
 /**

@@ -33,7 +33,11 @@ function world() {
   const host = {
     files: linuxFiles,
     clock: systemClock,
-    paths: { diskVerified: diskVerifiedPath, observedLog: join(dir, 'seen-log') },
+    paths: {
+      diskVerified: diskVerifiedPath,
+      observedLog: join(dir, 'seen-log'),
+      openFiles: join(dir, 'open-files.json'),
+    },
     machine: { bootId: async () => bootId },
   } as unknown as ConstructorParameters<typeof WalTracker>[0];
   const dataDir = join(dir, 'data');

@@ -22,6 +22,7 @@ import {
 } from '@etcd-agent/platform';
 import type { AgentHost } from '../../host/agent-host.js';
 import { fileChangeTag } from '../../host/cached-files.js';
+import { OpenFiles } from './open-files.js';
 
 /** Identifies the etcd process that is serving requests, along with its data directory and member ID. */
 interface Serving {
@@ -38,6 +39,10 @@ interface MarkChecksums {
 }
 
 export class WalTracker {
+  readonly openFiles: OpenFiles;
+  /** Called when the paths stop leading to etcd's files. */
+  onDisplaced: () => void = () => {};
+  private wasDisplaced = false;
   /** The last known end of the WAL. This value is kept even if the `diskVerified` marker file is deleted. */
   private mark: WalMark | undefined;
   /**
@@ -51,7 +56,9 @@ export class WalTracker {
   /** File fingerprint (see `stateOf`) from the last update. Used to skip the next update if nothing has changed. */
   private followed: string | undefined;
 
-  constructor(private readonly host: Pick<AgentHost, 'files' | 'paths' | 'machine' | 'clock'>) {}
+  constructor(private readonly host: Pick<AgentHost, 'files' | 'paths' | 'machine' | 'clock'>) {
+    this.openFiles = new OpenFiles(host);
+  }
 
   /**
    * Loads the WAL position saved by a previous agent process, unless the host has rebooted since. Call this before
@@ -64,6 +71,7 @@ export class WalTracker {
       (await readDiskVerified(files, paths.observedLog));
     if (cleared?.bootId === (await machine.bootId())) this.mark = cleared.mark;
     await this.keep();
+    await this.openFiles.takeOver();
   }
 
   /**
@@ -90,7 +98,14 @@ export class WalTracker {
     try {
       const state = await this.stateOf(serving, observed);
       if (state !== undefined && state === this.followed) return;
-      await this.bringUpToDate(serving);
+      const isDisplaced = await this.openFiles.areDisplaced(serving.dataDir, serving.pid);
+      if (isDisplaced && !this.wasDisplaced) this.onDisplaced();
+      this.wasDisplaced = isDisplaced;
+      if (isDisplaced) await this.withdrawVerification(serving);
+      else {
+        await this.restoreVerification(serving);
+        await this.bringUpToDate(serving);
+      }
       this.followed = state;
     } catch (error) {
       if (!(error instanceof FileError)) throw error;
@@ -113,6 +128,26 @@ export class WalTracker {
       fileChangeTag(each, clock),
     );
     return states.includes(undefined) ? undefined : [pid, memberId, ...states].join();
+  }
+
+  /** A recent copy can contain the WAL mark, and etcd would restart on it after a crash. */
+  private async withdrawVerification({ pid, dataDir }: Serving): Promise<void> {
+    const { files, paths } = this.host;
+    const cleared = await readDiskVerified(files, paths.diskVerified);
+    if (cleared === undefined) return;
+    if (cleared.mark !== undefined && !(await dataDirMatchesMark(files, { dataDir }, cleared.mark))) return;
+    await this.keep();
+    await this.openFiles.setWithdrawn(pid, true);
+    await files.remove(paths.diskVerified);
+  }
+
+  private async restoreVerification({ pid }: Serving): Promise<void> {
+    if (!this.openFiles.isWithdrawn(pid)) return;
+    const { files, paths, machine } = this.host;
+    const mark = this.mark?.pid === pid ? this.mark : undefined;
+    const text = diskVerifiedText({ bootId: await machine.bootId(), mark });
+    await files.writeAtomic(paths.diskVerified, text, { mode: 0o644, volatile: true });
+    await this.openFiles.setWithdrawn(pid, false);
   }
 
   private async bringUpToDate({ pid, dataDir, memberId }: Serving): Promise<void> {

@@ -26,7 +26,7 @@ export async function revertMember(
   onStart: () => void,
 ): Promise<void> {
   const spec = (await healer.spec())!;
-  const { journal, cluster } = healer.lastAssessment()?.observed ?? {};
+  const { journal, cluster, data } = healer.lastAssessment()?.observed ?? {};
   const reverted = () => host.store.saveTrial({ ...trial, stage: 'reverted' });
   if (journal !== undefined) {
     // If a repair is in progress, just regenerate etcd.conf from the current member list. The repair will start etcd.
@@ -34,7 +34,7 @@ export async function revertMember(
     await installConf(host, { ...spec, initialCluster: initialCluster(spec, cluster.members) }, 'existing');
     return reverted();
   }
-  if (cluster === undefined) return;
+  if (cluster === undefined || data?.isHidden) return;
   await host.services.stop(gracefulStopMsMax);
   await activateEtcdBinary(host, spec, trial.program?.choice);
   // Mark this rollback step as done even if a safety check prevents etcd from starting. The healing loop takes over in

@@ -190,6 +190,7 @@ const healingTitles: Record<WaitRule, string> = {
   zeroedValue: 'A value has a block of zeros',
   backupReplaced: 'Replaced backup',
   writesLost: 'Lost writes',
+  filesHidden: "etcd's files are hidden",
   rolledBack: 'Rollback',
   dependentUnits: 'Units that depend on etcd',
 };

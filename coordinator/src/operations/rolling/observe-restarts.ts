@@ -69,6 +69,7 @@ async function agentFacts(link: NodeLink, observing: Promise<ClusterState>): Pro
     isDown: own !== undefined && !(own.kind === 'answering' && own.healthy),
     hasData: dataDir.kind === 'ours' && dataDir.wal.kind === 'present',
     isRolledBack: waiting.some(({ rule }) => rule === 'rolledBack'),
+    hasHiddenFiles: waiting.some(({ rule }) => rule === 'filesHidden'),
     pending: pendingRestart,
     installed: found?.kind === 'found' ? found.version : pendingRestart?.etcd,
   };

@@ -49,6 +49,11 @@ export function mayBeSameFileSystem(one: string, other: string): boolean {
   return one === other || (withoutName(one) === withoutName(other) && [one, other].some(hasDeviceName));
 }
 
+/** Returns the mount point that a `FileSystemInfo.id` begins with. */
+export function mountPointIn(id: string): string {
+  return id.split(' ').slice(0, -2).join(' ');
+}
+
 /** Returns all mounts visible to this process, in mount order. */
 export async function readMounts(): Promise<readonly Mount[]> {
   return parseMountInfo(await readFile('/proc/self/mountinfo', 'utf8'));

@@ -26,6 +26,7 @@ export const ruleConditions = {
   dnsFailure: blocked,
   wrongAddress: blocked,
   accessDenied: blocked,
+  filesHidden: dataAtRisk,
   damagedDatabase: dataAtRisk,
   resumeRepair: automatic,
   foreignData: blocked,

@@ -1,5 +1,6 @@
 /** Defines an entry of the catalog of problems that agents report, and the steps that several entries share. */
 import type { DecisionEvidence } from '../schemas/member/healing.js';
+import { shellQuote } from '../text/shell-quote.js';
 import { type Action, type Actions, commandAction, conditional, taskAction } from './action.js';
 
 export interface CatalogEntry {
@@ -67,6 +68,17 @@ export function editTopology({ apply }: Pick<ClusterContext, 'apply'>, change: s
 
 export function acceptDisk(context: ActionContext): Action {
   return conditional('if the disk was replaced', commandAction(forEachNode(context, 'node accept-disk')));
+}
+
+/** Makes the files on the previous disk visible again. The problem's detail names that disk. */
+export function restorePreviousDisk({ hosts, dataDir, evidence: { mountPoint } }: ActionContext): Action {
+  return mountPoint === undefined
+    ? taskAction(hosts, 'put the previous disk or directory back in its place', `findmnt -T ${dataDir}`)
+    : taskAction(
+        hosts,
+        'uncover the previous files: remove the new mount from /etc/fstab, and run',
+        `umount ${shellQuote(String(mountPoint))}`,
+      );
 }
 
 /** Hosts without systemd report their own log command. */

@@ -41,6 +41,7 @@ const idByRule: Readonly<Record<WaitRule, CatalogId>> = {
   dnsFailure: 'dnsFailure',
   wrongAddress: 'wrongAddress',
   accessDenied: 'accessDenied',
+  filesHidden: 'filesHidden',
   damagedDatabase: 'dataDamaged',
   resumeRepair: 'memberJoining',
   foreignData: 'foreignData',

@@ -117,7 +117,8 @@ export function describeFindings(
 ): Problem<CatalogId>[] {
   return catalogIds.flatMap((id) => {
     const same = findings.filter((finding) => finding.id === id);
-    const [first] = same;
+    // A step that recovers a previous disk loses nothing, so it precedes those of the other nodes.
+    const first = same.find(({ wait }) => wait.evidence?.previousDisk !== undefined) ?? same[0];
     if (first === undefined) return [];
     const { cause, consequence = 'The member still serves, but may not survive a restart' } =
       problemCatalog[id];
@@ -158,8 +159,9 @@ function actionsOf(first: MemberFinding, all: readonly MemberFinding[], cluster:
 }
 
 function pathsOf({ member, wait: { evidence = {} } }: MemberFinding): string {
-  const { disk, log, mountPoint, override, remedy, etcdUser } = evidence;
-  return [member.dataDir, disk, log, mountPoint, override, remedy, etcdUser].join();
+  const { disk, log, mountPoint, override, remedy, etcdUser, previousDisk } = evidence;
+  const hasPreviousDisk = previousDisk !== undefined;
+  return [member.dataDir, disk, log, mountPoint, override, remedy, etcdUser, hasPreviousDisk].join();
 }
 
 function detailOf(findings: readonly MemberFinding[]): string {

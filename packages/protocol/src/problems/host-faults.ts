@@ -8,6 +8,7 @@ import {
   editTopology,
   freeDiskSpace,
   freeMemory,
+  restorePreviousDisk,
 } from './catalog-entry.js';
 
 export const hostFaults = {
@@ -18,6 +19,11 @@ export const hostFaults = {
       hostCommand(hosts, `fsfreeze --unfreeze ${shellQuote(String(evidence.mountPoint ?? 'MOUNTPOINT'))}`),
       conditional('if it is not frozen', taskAction(hosts, 'repair the storage', 'journalctl -k -p warning')),
     ],
+  },
+  filesHidden: {
+    cause: 'a disk was mounted or unmounted, or a directory was replaced, while etcd was running',
+    consequence: 'etcd would restart without its latest writes',
+    actions: handleHiddenFiles,
   },
   wrongAddress: {
     cause: 'the host does not have the address listed in the topology; it may be a clone of another host',
@@ -185,6 +191,28 @@ export const hostFaults = {
     ],
   },
 } satisfies Record<string, CatalogEntry>;
+
+/** Each `member replace` waits until its member votes again, so the members are replaced one at a time. */
+function handleHiddenFiles(context: ActionContext): Actions {
+  const { coordinator, hosts, evidence, healing, hasQuorum, recovery } = context;
+  const uncover = restorePreviousDisk(context);
+  const resume = healing === 'paused' ? [`${coordinator} heal resume`] : [];
+  const replace = hosts.map((node) => `${coordinator} member replace ${node}`);
+  if (evidence.remedy === 'replace')
+    return [
+      commandAction(
+        [...resume, ...replace].join(' && '),
+        "copies the others' data to the new location, one member at a time",
+      ),
+      conditional('to keep the previous location', uncover),
+    ];
+  if (evidence.remedy === 'acceptDisk')
+    return [uncover, acceptDisk({ ...context, nodes: hosts.slice(0, 1) })];
+  // A cluster that is too small for a replacement can still save the data of its running etcd.
+  if (hasQuorum && recovery !== undefined)
+    return [uncover, conditional('if those files were deleted', recovery)];
+  return [uncover];
+}
 
 function etcdUserOf({ etcdUser = 'etcd' }: ActionContext['evidence']): string {
   return shellQuote(String(etcdUser));

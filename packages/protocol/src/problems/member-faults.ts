@@ -11,9 +11,11 @@ import {
 } from './action.js';
 import {
   type ActionContext,
+  acceptDisk,
   type CatalogEntry,
   fixLoggedError,
   replaceMembers,
+  restorePreviousDisk,
   resumeHealing,
 } from './catalog-entry.js';
 
@@ -50,13 +52,13 @@ export const dataFaults = {
     cause: "the member's database or WAL is damaged",
     consequence: wrongKeys,
     isBrief: true,
-    actions: (context) => repair(context, context.evidence.override),
+    actions: (context) => afterPreviousDisk(context, repair(context, context.evidence.override)),
   },
   diskRolledBack: {
     cause:
       "the member's raft log is behind its last known position; the disk was restored from a VM snapshot or a copy",
     isBrief: true,
-    actions: repairRollback,
+    actions: (context) => afterPreviousDisk(context, repairRollback(context)),
   },
   dataOutdated: { cause: "the member's data predates a restore of the cluster", actions: repair },
   dataDiffers: {
@@ -156,6 +158,18 @@ function repair(context: ActionContext, override?: string | number | boolean): A
       conditional('to replace the member anyway, and keep its data', replaceMembers(context)),
     ];
   return [waitAction('the agent replaces the member, normally within a minute')];
+}
+
+/** Without a quorum, the previous disk may have the only copy of the latest writes. */
+function afterPreviousDisk(context: ActionContext, steps: Actions): Actions {
+  const { evidence, hasQuorum, recovery, blocker } = context;
+  if (evidence.previousDisk === undefined) return steps;
+  if (hasQuorum && recovery === undefined)
+    return blocker === 'diskBehind' ? [restorePreviousDisk(context), acceptDisk(context)] : steps;
+  const alternatives = steps.map((step) =>
+    step.condition === null ? conditional('only if the previous disk is lost', step) : step,
+  );
+  return [restorePreviousDisk(context), ...alternatives];
 }
 
 /** Older agents do not report the command. */

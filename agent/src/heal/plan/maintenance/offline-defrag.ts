@@ -8,6 +8,7 @@ import { localMemberId } from '../conditions.js';
 import { guardQuorumWithout } from '../guards/guards.js';
 import { offlineDefragText } from '../hazards.js';
 import type { ObservedState } from '../observed-state.js';
+import { hiddenFilesText } from '../repair/hidden-files-rule.js';
 import { blockOutcome, type HealOutcome, noAction } from '../step.js';
 
 /** Records that the agent has stopped the member for defragmentation. */
@@ -36,6 +37,7 @@ export function restartBlocker(observed: ObservedState, hasPendingChanges: boole
   if (observed.divergence?.skipsPermissions) return restartDuringAlarmRisk;
   if (service.kind !== 'active') return `the etcd service is ${service.kind}`;
   if (observed.database !== undefined) return 'its database is damaged';
+  if (data.isHidden) return hiddenFilesText;
   if (data.wal.kind !== 'present') return 'its WAL cannot be read';
   if (hasPendingChanges || files.kind !== 'intact') return 'a restart would activate pending changes';
   if (!localNode.certificate.usable) return localNode.certificate.why;

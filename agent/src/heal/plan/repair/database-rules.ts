@@ -4,15 +4,17 @@ import { isStopped } from '../conditions.js';
 import { localLog } from '../guards/last-copy.js';
 import type { ObservedState } from '../observed-state.js';
 import { blockOutcome, type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
+import { diskChangeEvidence } from './hidden-files-rule.js';
 
 /** Reports the damage and the override, whatever prevents `rejoinCorrupt` from replacing the member. */
-export function damagedDatabaseRule({ database, service }: ObservedState): HealOutcome {
+export function damagedDatabaseRule({ database, service, data }: ObservedState): HealOutcome {
   if (database?.kind === 'overridden') return reportOutcome('damagedDatabase', database.reason);
   if (database?.kind !== 'damaged') return noAction;
   if (!isStopped({ service })) return reportOutcome('damagedDatabase', database.reason);
   return reportOutcome('damagedDatabase', damageRefusal(database), {
     override: database.override.slice(0, 500),
     ...(database.hasBadBlock && { hasBadBlock: true }),
+    ...diskChangeEvidence(data),
   });
 }
 

@@ -48,6 +48,6 @@ export function operationInProgressRule({ localNode: { underOperation } }: Obser
 
 /** Stops etcd if it is running on data from a cluster that has been replaced. The data is kept. */
 export function stopPreviousClusterRule(observed: ObservedState): HealOutcome {
-  if (!hasPreviousClusterData(observed) || isStopped(observed)) return noAction;
+  if (!hasPreviousClusterData(observed) || isStopped(observed) || observed.data.isHidden) return noAction;
   return stepOutcome('stopFormer', { kind: 'stopEtcd' }, previousClusterReason(observed));
 }

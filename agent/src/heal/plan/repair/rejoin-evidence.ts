@@ -25,6 +25,7 @@ import { compareLogIfDue } from '../guards/last-copy.js';
 import type { ObservedState } from '../observed-state.js';
 import { blockOutcome, type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
 import { unresolvedDivergence } from './divergence-rules.js';
+import { diskChangeEvidence, previousDiskText } from './hidden-files-rule.js';
 import { overrideEvidence } from './start-rules.js';
 
 export interface RejoinEvidence {
@@ -228,7 +229,7 @@ function rejoinBehind(
   observed: ObservedState,
   { position, remembered, why: end, damaged }: Extract<ObservedState['disk'], { kind: 'checked' }>,
 ): RejoinFinding {
-  const { cluster } = observed;
+  const { cluster, data } = observed;
   const evidence = {
     term: position?.term ?? '',
     index: position?.index ?? '',
@@ -236,12 +237,13 @@ function rejoinBehind(
     rememberedIndex: remembered?.index ?? '',
     by: remembered?.by ?? '',
     ...(damaged ? { wal: 'damaged' } : overrideEvidence(observed)),
+    ...diskChangeEvidence(data),
   };
   const others =
     remembered === undefined || damaged
       ? ''
       : `, but ${remembered.by} previously saw this member at index ${remembered.index}`;
-  const why = `${end}${others}: ${damaged ? 'etcd would discard the remaining entries' : 'the disk was rolled back'}`;
+  const why = `${end}${others}: ${damaged ? 'etcd would discard the remaining entries' : 'the disk was rolled back'}${previousDiskText(data)}`;
   const id = localMemberId(observed);
   // Together with a member that lags, it would form a quorum that lacks acknowledged writes.
   if (awaitsFirstQuorum(observed)) return stepOutcome(rule, { kind: 'stopEtcd' }, why, evidence);
@@ -260,6 +262,9 @@ function rejoinBehind(
       evidence,
       true,
     );
+  // The repair would remove the member, and then refuse to use a file system that no operator has accepted.
+  if (data.fileSystem === 'other' && data.diskChange !== undefined && !isReplacementRequested(observed))
+    return blockOutcome(`${rule}/diskBehind`, why, evidence);
   return found(id, why, evidence);
 }
 

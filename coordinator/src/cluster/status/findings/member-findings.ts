@@ -104,7 +104,8 @@ function observedFaults(node: NodeState, { record }: ClusterSummary): WaitReason
   if (repair !== null) return faults;
   const lacksWal =
     dataDir.kind === 'ours' ? dataDir.wal.kind === 'none' : ['missing', 'empty'].includes(dataDir.kind);
-  if (lacksWal && node.isVoter && !waits.some(({ rule }) => ['newDisk', 'fence', 'operation'].includes(rule)))
+  const explainingRules = ['newDisk', 'filesHidden', 'fence', 'operation'];
+  if (lacksWal && node.isVoter && !waits.some(({ rule }) => explainingRules.includes(rule)))
     faults.push({ rule: 'rejoinDataGone', reason: 'the WAL is missing from the data directory' });
   if (mayBeRunning(node)) return faults;
   const reason = `the etcd service is ${service.kind === 'conditionFailed' ? "waiting for the agent's permission to start" : service.kind}`;

@@ -83,9 +83,10 @@ function smallClusterRepair(
 ): Action | undefined {
   if (voters >= 3 || nodes.some(({ isVoter }) => !isVoter) || faults.some(({ id }) => id === 'memberJoining'))
     return undefined;
+  const servesItsData = (id: string) => id === 'dataMissing' || id === 'filesHidden';
   const source = nodes.find(
     ({ name, serves }) =>
-      serves && faults.every(({ id, member }) => member.node !== name || id === 'dataMissing'),
+      serves && faults.every(({ id, member }) => member.node !== name || servesItsData(id)),
   );
   if (source === undefined)
     return coordinatorAction('restore latest', 'discards the writes since that snapshot, and asks first');

@@ -47,6 +47,12 @@ it.each<[string, string, Partial<RunningNode>, string]>([
     'cannot be restarted now',
   ],
   [
+    "etcd's files are hidden",
+    'n1',
+    { observation: { waiting: [{ rule: 'filesHidden', reason: '' }] } },
+    'cannot be restarted now',
+  ],
+  [
     'the WAL is missing',
     'n1',
     { observation: { dataDir: { kind: 'ours', bootstrapId: ownIncarnationId, wal: { kind: 'none' } } } },

@@ -28,6 +28,7 @@ import { type MaintenanceContext, openMaintenanceContext } from '../../../cluste
 import { saveSnapshot } from '../../backup/snapshots/save-snapshot.js';
 import { readSnapshotBackend } from '../../backup/snapshots/snapshot-file.js';
 import { stageEtcdOnNodes } from '../../install-etcd/install-on-nodes.js';
+import { refuseHiddenFiles } from '../../rolling/plan/check-restarts.js';
 import type { ResourceScope } from '../../runner/change.js';
 import { downgradeTarget } from './downgrade.js';
 import { commonInstalledVersion } from './plan/installed-version.js';
@@ -71,6 +72,11 @@ export async function readUpgradeFacts(
   const levels = await agentFeatureLevels(connections);
   // Older agents do not support the requests below.
   requireCapability(levels, 'upgrades', 'an upgrade');
+  const hidden = await runOnAllAgents(connections.links, async (link) => {
+    const { node, waiting } = await link.call('node.observe', { etcd: 'leave' });
+    return waiting.some(({ rule }) => rule === 'filesHidden') ? [node] : [];
+  });
+  refuseHiddenFiles(hidden.flat(), 'the members cannot be upgraded now');
   const target = await findTarget(context, maintenance, connections, known);
   const { state, members } = await readUpgradeMembers({ maintenance, connections, target });
   const needsAuth =

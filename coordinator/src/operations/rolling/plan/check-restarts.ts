@@ -29,6 +29,7 @@ export interface AgentRestartFacts {
   readonly isDown: boolean;
   readonly hasData: boolean;
   readonly isRolledBack: boolean;
+  readonly hasHiddenFiles?: boolean;
   /** The changes that are waiting for a restart. Undefined if etcd is not running or the agent does not report them. */
   readonly pending: PendingRestart | undefined;
   /**
@@ -79,6 +80,10 @@ export function checkRestartSafety(
     if (state.members.length < 3)
       requireCapability(levels, 'smallClusterRestarts', 'restarting a cluster with fewer than three members');
   }
+  refuseHiddenFiles(
+    nodes.filter((node) => agents.get(node)?.hasHiddenFiles),
+    what,
+  );
   const wiped = nodes.filter((node) => agents.get(node)?.hasData === false);
   refuse(
     wiped.map((node) => `${node}: the member's data is missing or unreadable`),
@@ -96,6 +101,17 @@ export function checkRestartSafety(
     { next: `${coordinator()} upgrade` },
   );
   return repairs;
+}
+
+/** Throws Failure if any node is listed. Each agent also refuses, but only after the members before it have restarted. */
+export function refuseHiddenFiles(nodes: readonly string[], what: string): void {
+  if (nodes.length === 0) return;
+  throw new Failure({
+    exit: 'refused',
+    what,
+    where: nodes.map((node) => `${node}: etcd is writing to files that are no longer in its data directory`),
+    next: `${coordinator()} status   # shows how to keep those writes`,
+  });
 }
 
 /** A replacement copies the data from the other members, so they need a quorum. */
