@@ -149,7 +149,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/sandbox.test.ts': 210,
   'test/hosts/scenarios.test.ts': 270,
   'test/hosts/smoke.test.ts': 480,
-  'test/hosts/ssh-install.test.ts': 70,
+  'test/hosts/ssh-install.test.ts': 120,
   'test/hosts/systemd.test.ts': 140,
   'test/hosts/timers.test.ts': 70,
   'test/hosts/traces.test.ts': 20,

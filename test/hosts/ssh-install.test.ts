@@ -3,15 +3,24 @@
  * reached through an account with sudo, and etcd2 only through etcd0. The tests run in order.
  */
 
-import { copyFileSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { pollUntil } from './lab/commands.js';
+import { programPaths } from '../support/programs.js';
+import { mustRun, pollUntil } from './lab/commands.js';
 import type { LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { initCoordinator, waitForAgentPort, waitUntilHealthy } from './lab/operator.js';
-import { hostAddresses, runDir } from './lab/paths.js';
+import { hostAddresses, labNamespace, runDir } from './lab/paths.js';
 import { mainPid, unitProperty } from './lab/services.js';
 import { buildSmallDeb, postinstPauseFile, putIntoRepository } from './lab/small-deb.js';
 import * as ssh from './lab/ssh.js';
@@ -30,6 +39,13 @@ interface Row {
     readonly next?: string;
   };
 }
+
+/** While this wrapper exists on a host, it blocks the copy of a package. */
+const pausableDd = '/usr/local/bin/dd';
+const oneSessionFile = '/etc/ssh/sshd_config.d/one-session.conf';
+/** `ufw limit ssh` refuses the sixth connection in 30 seconds. */
+const connectionsMax = 5;
+const patiently = { timeout: 60_000, interval: 250 };
 
 await hostSuite(withoutAgent, defineTests);
 
@@ -52,11 +68,23 @@ function defineTests(lab: Lab): void {
     } & Record<'etcd0' | 'etcd1' | 'etcd2', Row>;
   };
 
+  /** Returns the number of logins that each host's sshd has logged while `action` ran. */
+  async function countConnections(action: () => Promise<unknown>): Promise<number[]> {
+    const count = async (host: LabHost) => {
+      const log = await host.sh('journalctl --sync; journalctl -o cat');
+      return log.split('\n').filter((line) => line.startsWith('Accepted publickey')).length;
+    };
+    const earlier = await lab.onAll(count);
+    await action();
+    return (await lab.onAll(count)).map((total, at) => total - earlier[at]!);
+  }
+
   test('the operator has an ssh key, a configuration with a jump host, and a package', async () => {
     await initCoordinator(lab);
     deb = await buildSmallDeb('0.1.0');
     await ssh.createOperatorSshConfig({ etcd1: 'User ann', etcd2: `ProxyJump ${hostAddresses.etcd0}` });
     await etcd1.must('useradd', '--create-home', '--shell', '/bin/bash', 'ann');
+    for (const host of [etcd1, etcd2]) host.write(oneSessionFile, 'MaxSessions 1\n');
     await Promise.all([etcd0, etcd1].map(ssh.startSshd));
     for (const host of [etcd0, etcd2]) await ssh.authoriseOperatorKey(host, 'root');
     await ssh.addKnownHost(etcd0);
@@ -127,7 +155,7 @@ function defineTests(lab: Lab): void {
     const { code, stdout } = await lab.coordinator(['install', '--dry-run', ...options(deb).slice(0, -2)]);
     expect(code).toBe(0);
     expect(stdout).toMatch(
-      /^scp .* 192\.168\.124\.23:\/var\/tmp\/etcd-agent-install\.\w+\.X+\/etcd-agent\.deb$/m,
+      /^ssh .* 192\.168\.124\.23 .* of=\/var\/tmp\/etcd-agent-install\.\w+\.X+\/etcd-agent\.deb <\S+\.deb$/m,
     );
     expect(stdout).toMatch(
       /^ssh .* -- 192\.168\.124\.23 sudo -n etcd-agent enrol --token-file - {4}# the join token/m,
@@ -141,12 +169,13 @@ function defineTests(lab: Lab): void {
     const copying = (host: LabHost) =>
       pollUntil('a copy is in progress', 120_000, async () => {
         const dirs = await ssh.uploadDirsOn(host);
-        const copies = await ssh.processesOn(host, 'sftp-held');
+        const copies = await ssh.processesOn(host, pausableDd);
         return dirs.length > 0 && copies.length > 0 ? { value: true } : { notYet: `${dirs} ${copies}` };
       });
 
     test('a connection that is lost during the copy fails the install and leaves no files on the host', async () => {
-      await ssh.pauseSftp(etcd1);
+      etcd1.write(pausableDd, `#!/bin/sh\nwhile [ -e ${pausableDd} ]; do sleep 0.1; done\nexit 1\n`);
+      await etcd1.must('chmod', '755', pausableDd);
       const running = ssh.startCoordinator(lab, ['install', 'etcd1', ...options(deb)]);
       await copying(etcd1);
       await ssh.killSshSessions(etcd1, 'ann');
@@ -157,20 +186,22 @@ function defineTests(lab: Lab): void {
       expect(await ssh.uploadDirsOn(etcd1)).toEqual([]);
     });
 
-    test('a killed coordinator leaves an upload directory, which the next run removes', async () => {
+    test('a killed coordinator leaves no connection, but an upload directory, which the next run removes', async () => {
       const running = ssh.startCoordinator(lab, ['install', 'etcd1', ...options(deb)]);
       await copying(etcd1);
+      const socketDirectory = /ControlPath=(\S+)\/socket/.exec(sshClients().join('\n'))![1]!;
+      expect(statSync(socketDirectory).mode & 0o777).toBe(0o700);
       running.kill('SIGKILL');
       await running.ended;
+      await expect.poll(sshClients, patiently).toEqual([]);
+      expect(existsSync(socketDirectory)).toBe(false);
       const [left] = await ssh.uploadDirsOn(etcd1);
-      const itsCopies = await ssh.processesOn(etcd1, 'sftp-held');
+      const itsCopies = await ssh.processesOn(etcd1, pausableDd);
       const next = ssh.startCoordinator(lab, ['install', 'etcd1', ...options(deb)]);
       // Once the copy has started, the coordinator knows its upload directory.
       await pollUntil('the next run copies into its own upload directory', 120_000, async () => {
         const dirs = await ssh.uploadDirsOn(etcd1);
-        const copies = (await ssh.processesOn(etcd1, 'sftp-held')).filter(
-          (each) => !itsCopies.includes(each),
-        );
+        const copies = (await ssh.processesOn(etcd1, pausableDd)).filter((each) => !itsCopies.includes(each));
         const isOwn = dirs.length === 1 && dirs[0] !== left;
         return isOwn && copies.length > 0 ? { value: true } : { notYet: `${dirs} ${copies}` };
       });
@@ -179,7 +210,8 @@ function defineTests(lab: Lab): void {
       expect(code).toBe(130);
       expect(stderr).toContain('run the same command again');
       expect(await ssh.uploadDirsOn(etcd1)).toEqual([]);
-      await ssh.resumeSftp(etcd1);
+      await expect.poll(sshClients, patiently).toEqual([]);
+      await etcd1.must('rm', pausableDd);
     });
 
     test('if the coordinator is killed while the package manager runs, the host finishes and cleans up', async () => {
@@ -308,9 +340,166 @@ function defineTests(lab: Lab): void {
     });
   });
 
+  describe('hardened ssh', () => {
+    const config = join(runDir, 'ssh', 'hardened');
+    const configure = (...lines: string[]) =>
+      writeFileSync(config, `${[...lines, `Include ${ssh.sshConfig}`].join('\n')}\n`);
+    const run = (...words: string[]) => lab.coordinator([...words, '--package', deb, '--ssh-config', config]);
+    const expectInstall = async (node: string) => {
+      const { code, stderr } = await run('install', node);
+      expect(code, stderr).toBe(0);
+    };
+    const inLab = (...words: string[]) => mustRun('ip', ['netns', 'exec', labNamespace, ...words]);
+
+    test('the hosts have a banner, and only etcd2 still limits its sessions', async () => {
+      await etcd1.must('rm', oneSessionFile);
+      for (const host of lab.hosts) {
+        host.write('/etc/issue.net', 'Permission denied to unauthorized users.\n'.repeat(12));
+        host.write('/etc/ssh/sshd_config.d/banner.conf', 'Banner /etc/issue.net\n');
+        await host.must('systemctl', 'restart', 'ssh');
+      }
+      configure();
+      deb = await buildSmallDeb('0.1.2');
+    });
+
+    test("a failed install shows the host's error instead of the banner", async () => {
+      etcd1.write('/etc/apt/apt.conf.d/99fail', 'DPkg::Pre-Invoke { "echo no changes today; false"; };\n');
+      const { code, stderr } = await run('install', 'etcd1');
+      await etcd1.must('rm', '/etc/apt/apt.conf.d/99fail');
+      expect(code).toBe(1);
+      expect(stderr).toContain('no changes today');
+      expect(stderr).not.toContain('unauthorized');
+    });
+
+    test('a full /var/tmp is named', async () => {
+      await etcd1.sh('mount -t tmpfs -o size=4k tmpfs /var/tmp; head -c 4096 /dev/zero >/var/tmp/filler');
+      const { code, stderr } = await run('install', 'etcd1');
+      await etcd1.must('umount', '/var/tmp');
+      expect(code).toBe(1);
+      expect(stderr).toContain('free up space in /var/tmp on etcd1');
+    });
+
+    test('apply --converge connects once to each host, and to a jump host once more for each host behind it', async () => {
+      const connections = await countConnections(async () => {
+        const { code, stderr } = await run(
+          'apply',
+          '-f',
+          join(runDir, 'cluster.yaml'),
+          '--converge',
+          '--yes',
+        );
+        expect(code, stderr).toBe(0);
+      });
+      expect(await etcd2.must('dpkg-query', '-W', 'etcd-agent')).toContain('0.1.2');
+      // With MaxSessions 1, a command needs its own connection if sshd has not yet released the previous session.
+      const toEtcd2 = connections[2]!;
+      expect(toEtcd2).toBeLessThanOrEqual(connectionsMax);
+      expect(connections).toEqual([1 + toEtcd2, 1, toEtcd2]);
+    });
+
+    test('a runtime directory that is too long for a socket does not prevent sharing', async () => {
+      deb = await buildSmallDeb('0.1.3');
+      const directory = join(runDir, 'x'.repeat(100));
+      mkdirSync(directory);
+      const program = [process.execPath, programPaths.coordinator, '--state', lab.stateDir];
+      const words = ['install', 'etcd1', '--package', deb, '--ssh-config', config];
+      const action = () => inLab('env', `XDG_RUNTIME_DIR=${directory}`, ...program, ...words);
+      expect(await countConnections(action)).toEqual([0, 1, 0]);
+    });
+
+    test('login output without a final newline does not disturb an install', async () => {
+      etcd1.write('/home/ann/.bashrc', 'printf Welcome; printf Hello >&2\n');
+      deb = await buildSmallDeb('0.1.4');
+      try {
+        await expectInstall('etcd1');
+      } finally {
+        await etcd1.must('rm', '/home/ann/.bashrc');
+      }
+    });
+
+    test("RemoteCommand and RequestTTY in the operator's configuration are overridden", async () => {
+      configure('RemoteCommand tmux attach', 'RequestTTY force');
+      await expectInstall('etcd2');
+    });
+
+    describe("with the operator's own ControlMaster settings", () => {
+      // A socket in the run directory could exceed the maximum path length.
+      const controlPath = `ControlPath /run/${labNamespace}-%h`;
+
+      test('an install connects once, and leaves no master running', async () => {
+        configure('ControlMaster auto', 'ControlPersist 2m', controlPath);
+        deb = await buildSmallDeb('0.1.5');
+        expect(await countConnections(() => expectInstall('etcd1'))).toEqual([0, 1, 0]);
+        await expect.poll(sshClients, patiently).toEqual([]);
+      });
+
+      test('an install uses a running master, and leaves it running', async () => {
+        await inLab('sh', '-c', 'ssh -F "$1" -fN "$2" >/dev/null 2>&1', 'sh', config, etcd1.address);
+        try {
+          expect(await countConnections(() => expectInstall('etcd1'))).toEqual([0, 0, 0]);
+        } finally {
+          await inLab('ssh', '-F', config, '-O', 'exit', etcd1.address);
+        }
+      });
+
+      test("an install opens few connections if the operator's shell takes the master's only session", async () => {
+        configure(controlPath);
+        const script = 'ssh -F "$1" -fM "$2" "touch /run/busy; sleep 600" >/dev/null 2>&1';
+        await inLab('sh', '-c', script, 'sh', config, etcd2.address);
+        try {
+          await expect.poll(() => etcd2.run('test', '-e', '/run/busy'), patiently).toMatchObject({ code: 0 });
+          const [, , toEtcd2] = await countConnections(() => expectInstall('etcd2'));
+          expect(toEtcd2).toBeGreaterThan(0);
+          // An upgrade runs five commands.
+          expect(toEtcd2).toBeLessThan(5);
+        } finally {
+          await inLab('ssh', '-F', config, '-O', 'exit', etcd2.address);
+        }
+      });
+    });
+
+    test("a jump host's unknown key is attributed to the jump host", async () => {
+      configure();
+      await mustRun('ssh-keygen', ['-f', join(runDir, 'ssh', 'known_hosts'), '-R', etcd0.address]);
+      const { code, stderr } = await run('install', 'etcd2');
+      await ssh.addKnownHost(etcd0);
+      expect(code).toBe(7);
+      expect(stderr).toContain('host key of the jump host for etcd2 is unknown');
+    });
+
+    test("the advice for a jump host's changed key removes that key", async () => {
+      await ssh.startSshd(etcd0);
+      await etcd0.must('systemctl', 'restart', 'ssh');
+      const { code, stderr } = await run('install', 'etcd2');
+      expect(code).toBe(7);
+      expect(stderr).toContain('host key of the jump host for etcd2 has changed');
+      await mustRun('sh', ['-c', /ssh-keygen -f [^,]+/.exec(stderr)![0]]);
+      expect((await run('install', 'etcd2')).stderr).toContain('jump host for etcd2 is unknown');
+      await ssh.addKnownHost(etcd0);
+      await expectInstall('etcd2');
+    });
+  });
+
   test('these tests leave the ssh files of the developer who runs them unchanged', () => {
     expect(developersFiles()).toEqual(before);
   });
+}
+
+/** Returns the command lines of the processes that use one of this lab's ssh configurations. */
+function sshClients(): string[] {
+  const commandOf = (pid: string) => {
+    try {
+      return readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ');
+    } catch {
+      return '';
+    }
+  };
+  // A master that has forked into the background is titled with its socket.
+  const marks = [`-F ${join(runDir, 'ssh')}/`, `ssh: /run/${labNamespace}-`];
+  return readdirSync('/proc')
+    .filter((name) => /^\d+$/.test(name))
+    .map(commandOf)
+    .filter((command) => marks.some((mark) => command.includes(mark)));
 }
 
 function developersFiles(): string[] {

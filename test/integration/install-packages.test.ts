@@ -16,8 +16,10 @@ const systems = {
 /** Logs the name of each remote script. The destination names the file that holds the host's probe output. */
 const mockSsh = `#!/bin/sh
 here=$(dirname "$0")
+# Report a running master, so that the coordinator starts none.
+if [ "$1" = -O ]; then exit 0; fi
 while [ "$1" != -- ]; do shift; done
-script=$(grep '^[a-z_]*() {' | cut -d '(' -f 1)
+script=$(grep -a '^[a-z_]*() {' | cut -d '(' -f 1)
 echo "$script" >>"$here/calls"
 case $script in
   probe_host) cat "$here/$2" ;;
@@ -34,7 +36,6 @@ beforeAll(async () => {
   await cluster.must(['init', '-f', cluster.topologyFile]);
   mkdirSync(mock('.'));
   writeFileSync(mock('ssh'), mockSsh, { mode: 0o755 });
-  writeFileSync(mock('scp'), '#!/bin/sh\necho scp >>"$(dirname "$0")/calls"\n', { mode: 0o755 });
   for (const [name, text] of Object.entries(systems)) writeFileSync(mock(name), text);
 });
 beforeEach(() => rmSync(mock('calls'), { force: true }));

@@ -12,6 +12,8 @@ export function mockSsh({ dir }: TestCluster): Record<string, string> {
   const bin = join(dir, 'mock-bin');
   mkdirSync(bin, { recursive: true });
   const script = `#!/bin/sh
+# Report a running master, so that the coordinator starts none.
+if [ "$1" = -O ]; then exit 0; fi
 while [ "$1" != -- ]; do shift; done
 host="${dir}/$2"
 agent() { "${process.execPath}" "${programPaths.agent}" --config "$host/agent.yaml" "$@"; }

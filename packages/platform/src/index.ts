@@ -109,6 +109,7 @@ export {
   lastOutputLines,
   minimalEnvironment,
   type ProgramResult,
+  type RunOptions,
   runProgram,
 } from './process/run-program.js';
 export { type RunningProgram, runningPrograms, userName } from './process/running-programs.js';

@@ -17,13 +17,6 @@ const knownHosts = join(home, 'known_hosts');
 /** For `--ssh-config`. */
 export const sshConfig = join(home, 'config');
 
-/** An sftp transfer blocks while this file exists on the host. */
-const pauseFile = '/run/hold-sftp';
-const pausableSftp = `#!/bin/sh
-while [ -e ${pauseFile} ]; do sleep 0.1; done
-exec /usr/lib/openssh/sftp-server
-`;
-
 /** Creates the operator's key and configuration, with no known hosts. `perHost` adds ssh_config lines for a host. */
 export async function createOperatorSshConfig(
   perHost: Partial<Record<keyof typeof hostAddresses, string>>,
@@ -54,12 +47,11 @@ export async function allowRootLogin(hosts: readonly LabHost[]): Promise<void> {
   }
 }
 
-/** Starts sshd with a new host key and an sftp server that can be paused. */
+/** Starts sshd with a new host key. */
 export async function startSshd(host: LabHost): Promise<void> {
-  host.write('/usr/local/bin/sftp-held', pausableSftp);
-  const makeReady = `chmod +x /usr/local/bin/sftp-held; rm -f /etc/ssh/ssh_host_*
+  const makeReady = `rm -f /etc/ssh/ssh_host_*
     ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key
-    sed -i 's|^Subsystem.*|Subsystem sftp /usr/local/bin/sftp-held|' /etc/ssh/sshd_config; systemctl start ssh`;
+    systemctl start ssh`;
   await host.must('sh', '-c', makeReady);
 }
 
@@ -89,9 +81,6 @@ export async function addKnownHost(host: LabHost): Promise<void> {
   const hostKey = await host.must('cat', '/etc/ssh/ssh_host_ed25519_key.pub');
   appendFileSync(knownHosts, `${host.address} ${hostKey}\n`);
 }
-
-export const pauseSftp = (host: LabHost) => host.must('touch', pauseFile);
-export const resumeSftp = (host: LabHost) => host.must('rm', '-f', pauseFile);
 
 /** Kills the account's sshd processes. They appear to belong to root, so the UID is read from their status file. */
 export async function killSshSessions(host: LabHost, account: string): Promise<void> {

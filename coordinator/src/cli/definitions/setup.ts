@@ -33,8 +33,8 @@ export function sshOptions(
     hosts: wrap(
       listOption('--host <node=host>', 'ssh destination for a node, if different from its address'),
     ),
-    sshOptions: wrap(listOption('--ssh-option <key=value>', 'option for ssh and scp, as with -o')),
-    sshConfig: wrap(stringOption('--ssh-config <file>', 'configuration file for ssh and scp, as with -F')),
+    sshOptions: wrap(listOption('--ssh-option <key=value>', 'option for ssh, as with -o')),
+    sshConfig: wrap(stringOption('--ssh-config <file>', 'configuration file for ssh, as with -F')),
     parallel: wrap(
       parsedOption('--parallel <n>', 'number of hosts to set up in parallel', hostCount).default(10),
     ),

@@ -22,8 +22,8 @@ export interface RunOptions {
   readonly cwd?: string;
   /** The user to run as. Requires root. */
   readonly owner?: FileOwner;
-  /** Text to write to the program's stdin, which is then closed. Defaults to an empty string. */
-  readonly input?: string;
+  /** Data to write to the program's stdin, which is then closed. Defaults to an empty string. */
+  readonly input?: string | Uint8Array;
   /** Aborting this signal kills the program and its children. The result then has kind `signalled`. */
   readonly signal?: AbortSignal;
   /** Runs the program in this process's group, so that it is killed with the group. A timeout then spares its children. */
@@ -72,7 +72,13 @@ export function runProgram(
     // Ignore write errors on stdin, because the program may exit without reading its input.
     child.stdin.on('error', () => {});
     child.stdin.end(input ?? '');
-    const abort = () => (options.sharesGroup ? child.kill('SIGKILL') : killProcessGroup(child.pid));
+    const abort = () => {
+      if (options.sharesGroup) child.kill('SIGKILL');
+      else killProcessGroup(child.pid);
+      // Close the pipes, because a process outside the group, such as an ssh master, could keep them open indefinitely.
+      child.stdout.destroy();
+      child.stderr.destroy();
+    };
     if (signal?.aborted === true) abort();
     signal?.addEventListener('abort', abort, { once: true });
     const collected = { stdout: [] as Buffer[], stderr: [] as Buffer[] };
@@ -83,9 +89,6 @@ export function runProgram(
     const end = (why: NonNullable<typeof verdict>) => {
       verdict ??= why;
       abort();
-      // Close the pipes, because a grandchild that left the process group could keep them open indefinitely.
-      child.stdout.destroy();
-      child.stderr.destroy();
     };
     const timer = setTimeout(() => end({ kind: 'timedOut', timeoutMs }), timeoutMs);
     for (const name of ['stdout', 'stderr'] as const) {

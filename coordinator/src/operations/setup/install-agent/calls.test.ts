@@ -42,10 +42,7 @@ const all = [
 ];
 
 it('remote commands contain no shell metacharacters', () => {
-  for (const { program, args } of all) {
-    const remote = args.slice(args.indexOf('--') + (program === 'scp' ? 3 : 2));
-    expect(() => checkedRemoteArgs(remote)).not.toThrow();
-  }
+  for (const { command } of all) expect(() => checkedRemoteArgs(command)).not.toThrow();
 });
 
 it.each([
@@ -69,7 +66,7 @@ it.each([
 });
 
 it("every call uses batch mode, and the operator's ssh options precede the defaults", () => {
-  for (const { args } of all) {
+  for (const { connection: args } of all) {
     const options = args.flatMap((word, at) => (args[at - 1] === '-o' ? [word] : []));
     expect(options.slice(0, 2)).toEqual(['BatchMode=yes', 'ProxyJump=bastion']);
     // This must override the operator's ssh configuration.
@@ -80,32 +77,17 @@ it("every call uses batch mode, and the operator's ssh options precede the defau
 });
 
 it('the token is passed on stdin to a fixed command that runs as root', () => {
-  const { args, input } = calls.token();
-  expect(args.slice(args.indexOf('192.168.124.22') + 1)).toEqual([
-    'sudo',
-    '-n',
-    'etcd-agent',
-    'enrol',
-    '--token-file',
-    '-',
-  ]);
+  const { command, input } = calls.token();
+  expect(command).toEqual(['sudo', '-n', 'etcd-agent', 'enrol', '--token-file', '-']);
   expect(input).toEqual({ kind: 'joinToken' });
-  expect(buildHostSshCalls('h', settings, 'abc', false).token().args).not.toContain('sudo');
+  expect(buildHostSshCalls('h', settings, 'abc', false).token().command).not.toContain('sudo');
 });
 
 it('a tilde in a version is encoded for the shell and decoded by the install script', () => {
-  const word = calls.install({ kind: 'install', by: 'apt', file }, directory).args.at(-1)!;
+  const word = calls.install({ kind: 'install', by: 'apt', file }, directory).command.at(-1)!;
   expect(word).toBe('0.1.0%7erc1');
   const decoding = /sed '([^']*%7e[^']*)'/.exec(scripts.installScript)![1]!;
   expect(execFileSync('sed', [decoding], { input: word, encoding: 'utf8' }).trim()).toBe(file.version);
-});
-
-it('IPv6 addresses are bracketed for scp', () => {
-  const copy = (host: string) =>
-    buildHostSshCalls(host, settings, 'abc', false).copy({ kind: 'copy', file }, directory).args.at(-1);
-  expect(copy('fd00::1')).toBe(`[fd00::1]:${directory}/etcd-agent.deb`);
-  expect(copy('ann@fd00::1')).toBe(`ann@[fd00::1]:${directory}/etcd-agent.deb`);
-  expect(copy('etcd0')).toBe(`etcd0:${directory}/etcd-agent.deb`);
 });
 
 it.each(Object.entries(scripts))('%s is valid POSIX shell syntax', (_, text) => {

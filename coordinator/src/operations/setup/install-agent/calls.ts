@@ -1,5 +1,5 @@
 /**
- * Builds the ssh or scp command for each step without running it, so that `--dry-run` can print the same commands that
+ * Builds the ssh command for each step without running it, so that `--dry-run` can print the same commands that
  * a real run executes.
  */
 import type { AgentInstallStep } from './plan/plan.js';
@@ -12,7 +12,7 @@ import {
   probeHostScript,
   removeUploadDirScript,
 } from './scripts.js';
-import { type SshCall, type SshHost, type SshSettings, scpCall, sshCall, sshScriptCall } from './ssh.js';
+import { type SshCall, type SshHost, type SshSettings, sshCall, sshScriptCall } from './ssh.js';
 
 const observeMsMax = 30_000;
 const shortMsMax = 60_000;
@@ -34,7 +34,7 @@ export interface HostSshCalls {
 }
 
 /**
- * Builds the ssh and scp commands for one host. `tag` identifies this cluster's temporary directories, so that
+ * Builds the ssh commands for one host. `tag` identifies this cluster's temporary directories, so that
  * leftovers from earlier runs can be removed. Set `sudo` if the ssh user is not root.
  */
 export function buildHostSshCalls(
@@ -53,8 +53,15 @@ export function buildHostSshCalls(
   return {
     probe: () => script(probeHostScript, observeMsMax),
     createUploadDir: () => script(createUploadDirScript, shortMsMax, [tag]),
+    // Unlike scp, this needs no sftp server and tolerates login output.
     copy: ({ file }, directory) =>
-      scpCall(host, settings, file.path, `${directory}/etcd-agent.${file.kind}`, copyMsMax),
+      sshCall(
+        host,
+        settings,
+        ['env', 'LC_ALL=C', 'dd', 'bs=64k', 'status=none', `of=${directory}/etcd-agent.${file.kind}`],
+        { kind: 'file', path: file.path },
+        copyMsMax,
+      ),
     install: ({ by, file }, directory) =>
       script(
         installScript,

@@ -164,7 +164,12 @@ class HostInstallation {
     context.report(target.nodeAddress, stepLabels[step.kind]);
     switch (step.kind) {
       case 'copy':
-        await call(target, context, calls.copy(step, await this.createUploadDir(calls)));
+        await call(
+          target,
+          context,
+          calls.copy(step, await this.createUploadDir(calls)),
+          'failed to copy the package',
+        );
         return;
       case 'install': {
         const directory = await this.createUploadDir(calls);
@@ -267,7 +272,7 @@ async function call(
   const result = await runSshCall(what, joinToken, signal);
   if (signal.aborted) throw interrupted();
   const sshTarget = { node: nodeAddress.name, host, byHand: manualSshCommand(host, settings) };
-  const failure = sshFailure(sshTarget, what.program, result);
+  const failure = sshFailure(sshTarget, result);
   if (failure !== undefined) throw failure;
   const output = remoteOutput(result);
   if (result.kind === 'exited' && result.code === 0) return output;
@@ -277,6 +282,7 @@ async function call(
     where: lastLines(output),
     ...(packageSignatureAdvice(nodeAddress.name, output) ??
       damagedPackageAdvice(output) ??
+      uploadSpaceAdvice(nodeAddress.name, output) ??
       remoteFailureAdvice({ node: nodeAddress.name })),
   });
 }
@@ -300,6 +306,11 @@ export function hostFailure({ nodeAddress }: InstallTarget, error: unknown): Fai
 
 function remoteFailureAdvice({ node }: { node: string }): Remedy {
   return { next: `fix the reported error on ${node}, then ${rerunAdvice}` };
+}
+
+function uploadSpaceAdvice(node: string, output: string): Remedy | undefined {
+  if (!/(dd|mktemp): .*(No space left|Disk quota)/.test(output)) return undefined;
+  return { next: `free up space in /var/tmp on ${node}, then ${rerunAdvice}` };
 }
 
 /** The upload's checksum has matched, so the operator's file is damaged. These are the messages of apt and rpm. */

@@ -51,7 +51,7 @@ it.each([
   ],
   ['Timeout, server 10.0.0.1 not responding.\n', 'unreachable', 'was lost', 'again'],
 ])('classifies the ssh error: %s', (stderr, exit, what, next) => {
-  const failure = sshFailure(n0, 'ssh', exitedWith(stderr));
+  const failure = sshFailure(n0, exitedWith(stderr));
   expect(failure?.parts).toMatchObject({
     exit,
     what: expect.stringContaining(what),
@@ -59,22 +59,51 @@ it.each([
   });
 });
 
+const proxyExit =
+  'kex_exchange_identification: Connection closed by remote host\r\nConnection closed by UNKNOWN port 65535\r\n';
+
 it.each([
-  ['scp: Connection closed\n', 'unreachable', 'was lost'],
-  ['scp: write remote "/var/tmp/x": Failure\n', 'failed', 'cannot write'],
-  ['scp: Received message too long 1416392805\n', 'failed', 'cannot copy files'],
-])('classifies the scp error: %s', (stderr, exit, what) => {
-  const failure = sshFailure(n0, 'scp', exitedWith(stderr, 1));
-  expect(failure?.parts).toMatchObject({ exit, what: expect.stringContaining(what) });
+  ['Host key verification failed.', 'the ssh host key of the jump host for n0 is unknown', 'fingerprint'],
+  ['ann@bastion: Permission denied (publickey).', 'to the jump host for n0 failed', 'ProxyJump USER@HOST'],
+  ['ssh: Could not resolve hostname bastion: Name or service not known', 'the jump host for n0', 'ProxyJump'],
+  ['ssh: connect to host bastion port 22: Connection refused', 'the jump host for n0 is unreachable', 'sshd'],
+])("attributes a jump host's error to that host: %s", (error, what, next) => {
+  expect(sshFailure(n0, exitedWith(`${error}\r\n${proxyExit}`))?.parts).toMatchObject({
+    what: expect.stringContaining(what),
+    cause: expect.stringContaining(error),
+    next: expect.stringContaining(next),
+  });
+});
+
+it("a jump host's banner is not taken for the error of the host behind it", () => {
+  const errors = 'channel 0: open failed: connect failed: No route to host\r\nstdio forwarding failed\r\n';
+  const failure = sshFailure(n0, exitedWith(`Permission denied to strangers\n${errors}${proxyExit}`));
+  expect(failure?.parts).toMatchObject({
+    what: 'n0 is unreachable over ssh',
+    cause: expect.stringMatching(/^channel 0: .* No route to host/),
+  });
+});
+
+it('the advice for a changed key removes the entry that ssh has named', () => {
+  const stderr =
+    'Offending ED25519 key in /home/ann/my hosts:3\r\nHost key for [10.0.0.1]:2222 has changed and you have requested strict checking.\r\n';
+  expect(sshFailure(n0, exitedWith(stderr))?.parts.next).toContain(
+    "ssh-keygen -f '/home/ann/my hosts' -R '[10.0.0.1]:2222',",
+  );
+});
+
+it('a command that loses its connection is reported as such, whatever the login scripts have printed', () => {
+  for (const result of [exitedWith(''), { ...exitedWith('Could not resolve proxy\n'), stdout: 'started' }])
+    expect(sshFailure(n0, result)?.parts.what).toBe('the ssh connection to n0 was lost');
 });
 
 it('the exit status of a remote command is not treated as an ssh failure', () => {
-  expect(sshFailure(n0, 'ssh', exitedWith('E: no space', 100))).toBeUndefined();
-  expect(sshFailure(n0, 'ssh', exitedWith('', 0))).toBeUndefined();
+  expect(sshFailure(n0, exitedWith('E: no space', 100))).toBeUndefined();
+  expect(sshFailure(n0, exitedWith('', 0))).toBeUndefined();
 });
 
 it('a missing ssh client is reported with the package to install and the --manual alternative', () => {
-  const failure = sshFailure(n0, 'ssh', {
+  const failure = sshFailure(n0, {
     kind: 'notStarted',
     code: 'ENOENT',
     message: 'x',

@@ -1,10 +1,11 @@
-/** Translates ssh and scp errors into actionable messages. Performs no I/O. */
+/** Translates ssh errors into actionable messages. Performs no I/O. */
 import { describeProgramResult, type ProgramResult } from '@etcd-agent/platform';
 import { manualInstallAdvice } from '../../../base/advice/refusals.js';
 import { rerunToResumeAdvice } from '../../../base/advice/retry.js';
 import { Failure, type FailureDetails } from '../../../base/failure.js';
+import { quoteForDisplay } from './remote-shell.js';
 
-/** The exit status that ssh uses for its own errors. scp uses 1 or 255. */
+/** The exit status that ssh uses for its own errors. */
 const sshStatus = 255;
 
 /** A node and the command for connecting to it manually, such as `ssh -F FILE HOST`. */
@@ -15,17 +16,9 @@ export interface SshTarget {
 }
 
 /** Returns a Failure if the ssh connection failed, or undefined if the remote command ran to completion. */
-export function sshFailure(
-  target: SshTarget,
-  program: 'ssh' | 'scp',
-  result: ProgramResult,
-): Failure | undefined {
-  if (result.kind === 'exited' && result.code === 0) return undefined;
-  if (result.kind === 'exited' && program === 'ssh' && result.code !== sshStatus) return undefined;
-  return new Failure({
-    where: [`${target.node} (${target.host})`],
-    ...partsOf(target, program, result),
-  });
+export function sshFailure(target: SshTarget, result: ProgramResult): Failure | undefined {
+  if (result.kind === 'exited' && result.code !== sshStatus) return undefined;
+  return new Failure({ where: [`${target.node} (${target.host})`], ...partsOf(target, result) });
 }
 
 /**
@@ -35,102 +28,103 @@ export function sshFailure(
 const errorPatterns = [
   ['hostKeyChanged', /REMOTE HOST IDENTIFICATION HAS CHANGED|host key for .* has changed/i],
   ['hostKeyUnknown', /Host key verification failed|No \S+ host key is known|authenticity of host/i],
-  ['loginRefused', /Permission denied|Too many authentication failures|No supported authentication/i],
+  ['loginRefused', /Permission denied \(|Too many authentication failures|No supported authentication/i],
   ['hostUnnamed', /Could not resolve|Name or service not known/i],
-  ['noScp', /Received message too long|subsystem request failed/i],
-  ['uploadDirFull', /No space left|write remote|Disk quota/i],
-  // This pattern must come before the `cut` pattern, because ssh also prints "Connection closed" when forwarding
-  // through a jump host fails.
-  ['notReached', /forwarding failed/i],
+  // This pattern must come before the `cut` pattern, because ssh also prints "Connection closed" when a jump host is
+  // unreachable or cannot forward.
+  ['notReached', /forwarding failed|ssh: connect to host/i],
   [
     'cut',
     /Connection closed|closed by|Broken pipe|reset by peer|lost connection|Timeout, server|kex_exchange/i,
   ],
 ] as const;
 
-function partsOf(target: SshTarget, program: string, result: ProgramResult): FailureDetails {
-  const { node, host } = target;
+/** ssh prints this after the error of the second ssh process that connects to a jump host. */
+const proxyExitPattern = /^(kex|ssh)_exchange_identification: |^Connection closed by UNKNOWN port/;
+
+function partsOf(target: SshTarget, result: ProgramResult): FailureDetails {
+  const { node, host, byHand } = target;
   if (result.kind === 'notStarted') {
-    const cause = result.code === 'ENOENT' ? `${program} was not found in PATH` : result.message;
     return {
       exit: 'failed',
-      what: `cannot run ${program}`,
-      cause,
+      what: 'cannot run ssh',
+      cause: result.code === 'ENOENT' ? 'ssh was not found in PATH' : result.message,
       next: `install openssh-client (openssh-clients), ${manualInstallAdvice}`,
     };
   }
   if (result.kind === 'timedOut') {
-    const what = `${program} to ${node} timed out after ${result.timeoutMs / 1000} s`;
+    const what = `ssh to ${node} timed out after ${result.timeoutMs / 1000} s`;
     return {
       exit: 'unreachable',
       what,
-      next: `check the host with ${target.byHand}, then ${rerunToResumeAdvice}`,
+      next: `check the host with ${byHand}, then ${rerunToResumeAdvice}`,
     };
   }
   const lines = result.stderr.split(/\r?\n/).filter((line) => line.trim() !== '');
-  const all = lines.join('\n');
-  const cause = lines.slice(-2).join('; ').trim();
-  const problem = errorPatterns.find(([, pattern]) => pattern.test(all))?.[0] ?? 'notReached';
+  const errors = lines.filter((line) => !proxyExitPattern.test(line));
+  const cause = (errors.length > 0 ? errors : lines).slice(-2).join('; ').trim();
+  const hasProxyFailed = errors.length > 0 && errors.length < lines.length;
+  const isJumpHost = hasProxyFailed && !result.stderr.includes('forwarding failed');
+  const subject = isJumpHost ? `the jump host for ${node}` : node;
+  const problem = problemOf(result);
   switch (problem) {
-    case 'hostKeyChanged': {
-      const what = `the ssh host key of ${node} has changed`;
+    case 'hostKeyChanged':
       return {
         exit: 'identity',
-        what,
+        what: `the ssh host key of ${subject} has changed`,
         cause:
           'the host was reinstalled, another host has its address, or the connection is being intercepted',
-        next: `find out why the key changed; if the host was reinstalled: ssh-keygen -R ${target.host}, connect once with ${target.byHand}, then ${rerunToResumeAdvice}`,
+        next: `find out why the key changed; if the host was reinstalled: ${removeKeyCommand(host, result.stderr)}, connect once with ${byHand}, then ${rerunToResumeAdvice}`,
       };
-    }
-    case 'hostKeyUnknown': {
-      const what = `the ssh host key of ${node} is unknown`;
+    case 'hostKeyUnknown':
       return {
         exit: 'identity',
-        what,
+        what: `the ssh host key of ${subject} is unknown`,
         cause,
-        next: `connect once with ${target.byHand} and verify the fingerprint, then ${rerunToResumeAdvice}`,
+        next: `connect once with ${byHand} and verify the fingerprint, then ${rerunToResumeAdvice}`,
       };
-    }
-    case 'loginRefused':
+    case 'loginRefused': {
+      const setUser = isJumpHost ? "set the jump host's user with ProxyJump USER@HOST" : 'pass --user NAME';
       return {
         exit: 'identity',
-        what: `ssh authentication to ${node} failed`,
-        cause: `${cause}; password and passphrase prompts are disabled`,
-        next: `load your key with ssh-add (ssh-add -l lists loaded keys), pass --user NAME, or try connecting manually: ${target.byHand}; then ${rerunToResumeAdvice}`,
+        what: `ssh authentication to ${subject} failed`,
+        // Our options do not reach the jump host's ssh process, so its banner precedes the error.
+        cause: `${isJumpHost ? errors.at(-1) : cause}; password and passphrase prompts are disabled`,
+        next: `load your key with ssh-add (ssh-add -l lists loaded keys), ${setUser}, or try connecting manually: ${byHand}; then ${rerunToResumeAdvice}`,
       };
-    case 'hostUnnamed': {
-      const what = `cannot resolve host name ${host} for ${node}`;
+    }
+    case 'hostUnnamed':
       return {
         exit: 'unreachable',
-        what,
+        what: `cannot resolve ${isJumpHost ? 'the name of the jump host' : `host name ${host}`} for ${node}`,
         cause,
-        next: `check the DNS record, and the address of ${target.node} in the topology file\nif ssh must use another name, pass --host ${target.node}=HOST, or add a Host entry to your ssh configuration`,
+        next: isJumpHost
+          ? `check the DNS record, and ProxyJump in your ssh configuration; then ${rerunToResumeAdvice}`
+          : `check the DNS record, and the address of ${node} in the topology file\nif ssh must use another name, pass --host ${node}=HOST, or add a Host entry to your ssh configuration`,
       };
-    }
-    case 'noScp':
-      return {
-        exit: 'failed',
-        what: `cannot copy files to ${node} with scp`,
-        cause: `${cause}; either sftp is unavailable or the account's shell startup files print output`,
-        next: `fix scp access, use --repo to avoid copying files, ${manualInstallAdvice}`,
-      };
-    case 'uploadDirFull': {
-      const what = `cannot write the package file on ${node}`;
-      return {
-        exit: 'failed',
-        what,
-        cause,
-        next: `free up space in /var/tmp on ${target.node}, then ${rerunToResumeAdvice}`,
-      };
-    }
     case 'cut':
     case 'notReached':
       return {
         exit: 'unreachable',
         what:
-          problem === 'cut' ? `the ssh connection to ${node} was lost` : `${node} is unreachable over ssh`,
-        cause: cause === '' ? describeProgramResult(program, result) : cause,
-        next: `check that sshd is running and try connecting manually: ${target.byHand}; then ${rerunToResumeAdvice}`,
+          problem === 'cut' ? `the ssh connection to ${node} was lost` : `${subject} is unreachable over ssh`,
+        cause: cause === '' ? describeProgramResult('ssh', { ...result, stdout: '' }) : cause,
+        next: `check that sshd is running and try connecting manually: ${byHand}; then ${rerunToResumeAdvice}`,
       };
   }
+}
+
+function problemOf({ stdout, stderr }: ProgramResult): (typeof errorPatterns)[number][0] {
+  // Output proves that the login succeeded. A command that loses a shared connection prints no error.
+  if (stdout !== '' || stderr.trim() === '') return 'cut';
+  return errorPatterns.find(([, pattern]) => pattern.test(stderr))?.[0] ?? 'notReached';
+}
+
+/** Takes the entry from ssh's error, because a jump host, an alias or a port makes it differ from the destination. */
+function removeKeyCommand(host: string, stderr: string): string {
+  const name = /host key for (\S+) has changed/i.exec(stderr)?.[1] ?? host;
+  const file = /^Offending \S+ key in (.+):\d+\r?$/m.exec(stderr)?.[1];
+  return ['ssh-keygen', ...(file === undefined ? [] : ['-f', file]), '-R', name]
+    .map(quoteForDisplay)
+    .join(' ');
 }

@@ -1,14 +1,16 @@
 /**
- * Runs ssh and scp from the PATH, using the operator's configuration (keys, ssh-agent, jump hosts, known hosts). Adds
+ * Runs ssh from the PATH, using the operator's configuration (keys, ssh-agent, jump hosts, known hosts). Adds
  * only the options needed for unattended, parallel use. Password authentication is not supported, and host keys are
  * always verified.
  */
-import { type ProgramResult, runProgram } from '@etcd-agent/platform';
+import { readFile } from 'node:fs/promises';
+import type { ProgramResult } from '@etcd-agent/platform';
 import { checkedRemoteArgs, quoteForDisplay } from './remote-shell.js';
+import { runOverSharedConnection } from './shared-connection.js';
 
 export interface SshSettings {
   /**
-   * Extra `-o` options for ssh and scp. These are passed before the defaults, because ssh uses the first value given
+   * Extra `-o` options for ssh. These are passed before the defaults, because ssh uses the first value given
    * for each option.
    */
   readonly options: readonly string[];
@@ -19,16 +21,18 @@ export interface SshSettings {
 /** An IP address, a host name or an alias from the operator's ssh configuration. */
 export type SshHost = string;
 
-/** A single ssh or scp invocation. */
+/** A single remote command. */
 export interface SshCall {
-  readonly program: 'ssh' | 'scp';
-  readonly args: readonly string[];
+  /** The ssh options and the destination. */
+  readonly connection: readonly string[];
+  /** ssh joins these words with spaces, which is safe because none needs quoting. */
+  readonly command: readonly string[];
   /**
    * The data to send on stdin. `joinToken` is a placeholder: the actual token is supplied when the command runs, so it
    * never appears in printed commands.
    */
   readonly input:
-    | { readonly kind: 'none' }
+    | { readonly kind: 'file'; readonly path: string }
     | { readonly kind: 'script'; readonly text: string }
     | { readonly kind: 'joinToken' };
   readonly msMax: number;
@@ -60,21 +64,8 @@ export function sshCall(
   input: SshCall['input'],
   msMax: number,
 ): SshCall {
-  // ssh joins the arguments with spaces, which is safe because none needs quoting.
-  const args = ['-T', '-x', ...commonArguments(settings), '--', host, ...checkedRemoteArgs(words)];
-  return { program: 'ssh', args, input, msMax };
-}
-
-/** Builds an scp upload command. `from` must be absolute, or scp would treat any text before a colon as a host name. */
-export function scpCall(
-  host: SshHost,
-  settings: SshSettings,
-  from: string,
-  to: string,
-  msMax: number,
-): SshCall {
-  const args = [...commonArguments(settings), '--', from, `${bracketed(host)}:${checkedRemoteArgs([to])[0]}`];
-  return { program: 'scp', args, input: { kind: 'none' }, msMax };
+  const connection = ['-T', '-x', ...commonArguments(settings), '--', host];
+  return { connection, command: checkedRemoteArgs(words), input, msMax };
 }
 
 function commonArguments({ options, configFile, user }: SshSettings): string[] {
@@ -92,9 +83,6 @@ function commonArguments({ options, configFile, user }: SshSettings): string[] {
     // Detect a dead connection within 30 seconds, even during package installation.
     'ServerAliveInterval=10',
     'ServerAliveCountMax=3',
-    // Do not start a ControlMaster process, because it would hold our stdio pipes open after the command exits. ssh
-    // still reuses an existing master connection.
-    'ControlMaster=no',
     // Disable any port forwarding in the operator's ssh configuration. It is not needed, and parallel connections would
     // compete for the same ports.
     'ClearAllForwardings=yes',
@@ -106,21 +94,30 @@ function commonArguments({ options, configFile, user }: SshSettings): string[] {
   ];
 }
 
-/** Wraps an IPv6 address in brackets, as scp requires. Preserves any `user@` prefix. */
-function bracketed(host: SshHost): string {
-  const at = host.lastIndexOf('@');
-  const name = host.slice(at + 1);
-  return name.includes(':') ? `${host.slice(0, at + 1)}[${name}]` : host;
-}
-
-/** Runs an ssh or scp command and waits for it to exit. Kills the process if `signal` is aborted. Never rejects. */
-export function runSshCall(
-  { program, args, input, msMax }: SshCall,
+/** Runs a remote command and waits for it to exit. Kills ssh if `signal` is aborted. Rejects only if it cannot read a file. */
+export async function runSshCall(
+  { connection, command, input, msMax }: SshCall,
   joinToken: string,
   signal: AbortSignal,
 ): Promise<ProgramResult> {
-  const text = input.kind === 'script' ? input.text : input.kind === 'joinToken' ? `${joinToken}\n` : '';
-  return runProgram(program, args, { timeoutMs: msMax, env: ownEnvironment(), input: text, signal });
+  const options = {
+    timeoutMs: msMax,
+    env: ownEnvironment(),
+    input: await readInput(input, joinToken),
+    signal,
+  };
+  return runOverSharedConnection(connection, command, options);
+}
+
+async function readInput(input: SshCall['input'], joinToken: string): Promise<string | Uint8Array> {
+  switch (input.kind) {
+    case 'file':
+      return readFile(input.path);
+    case 'script':
+      return input.text;
+    case 'joinToken':
+      return `${joinToken}\n`;
+  }
 }
 
 /** Returns what the remote command printed. If it is a script that has started, login output is omitted. */
@@ -150,9 +147,15 @@ export function manualSshCommand(host: SshHost, { options, configFile, user }: S
   return ['ssh', ...given, host].map(quoteForDisplay).join(' ');
 }
 
-/** Formats an ssh or scp invocation for pasting into a shell. Any script is included as a here-document. */
-export function formatSshCall({ program, args, input }: SshCall): string {
-  const line = [program, ...args].map(quoteForDisplay).join(' ');
-  if (input.kind === 'script') return `${line} <<'SCRIPT'\n${input.text}SCRIPT`;
-  return input.kind === 'joinToken' ? `${line}    # the join token is passed on standard input` : line;
+/** Formats a call for pasting into a shell, where it opens its own connection. A script becomes a here-document. */
+export function formatSshCall({ connection, command, input }: SshCall): string {
+  const line = ['ssh', ...connection, ...command].map(quoteForDisplay).join(' ');
+  switch (input.kind) {
+    case 'file':
+      return `${line} <${quoteForDisplay(input.path)}`;
+    case 'script':
+      return `${line} <<'SCRIPT'\n${input.text}SCRIPT`;
+    case 'joinToken':
+      return `${line}    # the join token is passed on standard input`;
+  }
 }
