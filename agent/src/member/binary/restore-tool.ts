@@ -35,10 +35,20 @@ export async function findRestoreTool(host: Host): Promise<RestoreTool> {
     queryVersion(host, path, 'version', restoreEnvironment),
   );
   if (tool !== undefined) return tool;
-  throw new Fault(
+  throw missingRestoreToolFault(version, others);
+}
+
+/**
+ * The message names the package, because `status` and the events omit the hint. `coordinator etcd install` is no
+ * remedy, because it leaves an existing etcd alone.
+ */
+function missingRestoreToolFault(version: EtcdVersion, others: readonly string[]): Fault {
+  const program = featuresOf(version).restorePrograms[0];
+  const found = others.length === 0 ? '' : ` (${others.join(', ')})`;
+  return new Fault(
     'failed',
-    `this host has no snapshot restore tool for etcd ${version.text}${others.length === 0 ? '' : ` (${others.join(', ')})`}`,
-    `install ${featuresOf(version).restorePrograms[0]} ${minorOf(version)} next to ${etcd.path}, using coordinator etcd install or the distribution's etcd-client package`,
+    `this host has no snapshot restore tool for etcd ${version.text}${found}; ${program} is in Debian's etcd-client package and in etcd's release archive`,
+    `if etcd is from a Debian or Ubuntu package, run on that host: apt-get install etcd-client; otherwise, as on EL, copy ${program} from the etcd ${version.text} release archive to /usr/local/bin`,
   );
 }
 
