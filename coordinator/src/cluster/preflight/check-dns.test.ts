@@ -42,6 +42,13 @@ it('rejects a name that also resolves to another host', () => {
   expect(problems(shared, shared)).toEqual(['a a.test notLocal', 'b a.test notLocal']);
 });
 
+it('mentions NAT if a name resolves to an address that its host does not have', () => {
+  const report = { local: ['10.0.0.1'], lookups: [{ name: 'a.test', addresses: ['203.0.113.1'] }] };
+  expect(dnsProblems([{ nodeAddress: nodes[0]!, report }])).toMatchObject([
+    { kind: 'notLocal', next: expect.stringContaining('behind NAT') },
+  ]);
+});
+
 it('accepts loopback only if all nodes run on one machine', () => {
   const loopback = { 'a.test': ['127.0.0.1'], 'b.test': ['127.0.0.1'] };
   expect(problems(loopback, loopback, [['10.0.0.1'], ['10.0.0.1']])).toEqual([]);

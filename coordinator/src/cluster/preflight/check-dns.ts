@@ -53,11 +53,9 @@ export function dnsProblems(hosts: readonly HostDnsLookups[]): DnsProblem[] {
       const advice = nameWrongAdvice({ node, name });
       const ownerAddresses = resolvedAddresses(name, owner.report).join(', ');
       return ownerAddresses === '' || ownerAddresses === addresses.join(', ')
-        ? problem(
-            'notLocal',
-            `${resolves}, but ${owner.nodeAddress.name} has only ${local.join(', ')}`,
-            advice,
-          )
+        ? problem('notLocal', `${resolves}, but ${owner.nodeAddress.name} has only ${local.join(', ')}`, {
+            next: `${advice.next}; behind NAT, use the private address`,
+          })
         : problem(
             'differs',
             `${resolves} here, but to ${ownerAddresses} on ${owner.nodeAddress.name}`,

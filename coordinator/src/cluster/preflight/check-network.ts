@@ -201,5 +201,9 @@ export function checkSourceAddress({
 }
 
 function addressNotAssignedAdvice(): Remedy {
-  return { next: changeThenApplyAdvice('correct the address in your topology file') };
+  return {
+    next: changeThenApplyAdvice(
+      'correct the address in your topology file (behind NAT, use the private one)',
+    ),
+  };
 }

@@ -232,7 +232,7 @@ describe('preflight', () => {
     expect(findings[0]).toMatchObject({
       result: 'fail',
       message: '10.0.0.11 is not assigned to this host, whose addresses are 127.0.0.1, 10.0.0.99',
-      next: 'correct the address in your topology file, then coordinator apply -f FILE',
+      next: 'correct the address in your topology file (behind NAT, use the private one), then coordinator apply -f FILE',
     });
   });
 
