@@ -89,6 +89,7 @@ export { type CatalogId, catalogIds, problemCatalog, problemIdOf } from './probl
 export {
   type ClusterContext,
   editTopology,
+  erasedJournalHint,
   fixLoggedError,
   freeMemory,
 } from './problems/catalog-entry.js';

@@ -146,6 +146,11 @@ describe('the note in status', () => {
     expect(diagnosis.verdict).toEqual(diagnosisOf().verdict);
   });
 
+  test('after a reboot, names the log that remains if the journal was only in memory', () => {
+    const [note] = withOutages({ n0: [down('n0', 'reboot', 100, 160)] }).problems;
+    expect(note?.action.text).toMatch(/\/var\/log\/messages .*: journalctl --since /);
+  });
+
   test("omits planned outages, and appears only in an affected node's explanation", () => {
     expect(withOutages({ n0: [down('n0', 'planned', 100, 160)] }).problems).toEqual([]);
     const diagnosis = withOutages({ n0: [down('n0', 'exit', 100, 160)] });

@@ -169,7 +169,7 @@ describe('the cause hides its symptoms, and has the first step', () => {
       'a host that keeps disconnecting',
       { n0: { waits: [waitOf('repeatedOutages', { nodes: 'n2' })] } },
       ['repeatedOutages n2'],
-      /^on n2, /,
+      /^on n2, .*\/var\/log\/messages.*journalctl _TRANSPORT=kernel/,
     ],
     [
       'a binary that was deleted under etcd',

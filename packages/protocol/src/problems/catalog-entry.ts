@@ -81,6 +81,9 @@ export function restorePreviousDisk({ hosts, dataDir, evidence: { mountPoint } }
       );
 }
 
+/** For advice that may need the log of an earlier boot. By default, EL keeps its journal only in memory. */
+export const erasedJournalHint = 'see /var/log/messages if a reboot has erased the journal';
+
 /** Hosts without systemd report their own log command. */
 export function fixLoggedError({ hosts, evidence }: Pick<ActionContext, 'hosts' | 'evidence'>): Action {
   return taskAction(

@@ -1,7 +1,13 @@
 /** Problems that do not stop the reporting member, so they are listed in addition to its fault. */
 import { shellQuote } from '../text/shell-quote.js';
 import { type Actions, commandAction, conditional, hostCommand, taskAction, waitAction } from './action.js';
-import { type ActionContext, type CatalogEntry, editTopology, freeDiskSpace } from './catalog-entry.js';
+import {
+  type ActionContext,
+  type CatalogEntry,
+  editTopology,
+  erasedJournalHint,
+  freeDiskSpace,
+} from './catalog-entry.js';
 
 const slowRequests = 'Requests through this member are slow, and all writes if it is the leader';
 const kernelLog = 'journalctl -k -p warning';
@@ -222,8 +228,9 @@ export const clusterReports = {
     actions: ({ nodes, evidence }) => [
       taskAction(
         String(evidence.nodes ?? nodes).split(','),
-        'repair the link or the host',
-        'ip -s link; uptime; journalctl -k --since -1h',
+        `repair the link or the host (${erasedJournalHint})`,
+        // `journalctl -k` would show only the current boot.
+        'ip -s link; uptime; journalctl _TRANSPORT=kernel --since -1h',
       ),
     ],
   },

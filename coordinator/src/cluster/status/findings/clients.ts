@@ -3,6 +3,7 @@
 import {
   type Action,
   conditional,
+  erasedJournalHint,
   freeMemory,
   type OutageCause,
   problemOf,
@@ -60,5 +61,6 @@ function investigate({ cause, origins, servedMs, downMs }: Outage, { healing }: 
   if (task !== undefined) return taskAction([], task);
   const log = healing.find(({ node }) => node === origins[0])?.seen.find(({ what }) => what === 'logCommand');
   const journal = `journalctl --since '${utcText(servedMs - 30_000)}' --until '${utcText(downMs + 10_000)}'`;
-  return taskAction(origins, 'read the log of that time', log?.text ?? journal);
+  if (log !== undefined) return taskAction(origins, 'read the log of that time', log.text);
+  return taskAction(origins, `read the log of that time (${erasedJournalHint})`, journal);
 }
