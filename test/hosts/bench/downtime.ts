@@ -208,7 +208,8 @@ async function longestStartMs(lab: Lab, sinceUs: number): Promise<number | null>
       Number(await host.must('systemctl', 'show', '--value', '-p', property, 'etcd'));
     const startUs = await timestampUs('InactiveExitTimestampMonotonic');
     const execUs = await timestampUs('ExecMainStartTimestampMonotonic');
-    if (startUs >= sinceUs && execUs >= startUs) times.push(Math.round((execUs - startUs) / 1_000));
+    // If a unit has no hooks, systemd records its start just after it has forked the process.
+    if (execUs >= sinceUs) times.push(Math.max(0, Math.round((execUs - startUs) / 1_000)));
   }
   return times.length === 0 ? null : Math.max(...times);
 }
