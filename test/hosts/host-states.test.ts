@@ -93,10 +93,8 @@ function defineTests(lab: Lab): void {
 
   async function expectDiskNamed(problem: string, next: string): Promise<void> {
     const status = async () => (await lab.coordinator(['status'])).stdout;
-    await expect
-      .poll(status, { timeout: waitMsMax, interval: 3_000 })
-      .toContain(`the file system of ${problem}`);
-    expect((await lab.expect(3, 'status')).stdout).toContain(`next: on etcd2: ${next}`);
+    await expect.poll(status, { timeout: waitMsMax, interval: 3_000 }).toContain('[stateDiskUnusable]');
+    expect(await status()).toContain(`the file system of ${problem}\n  next: on etcd2: ${next}`);
   }
 
   async function expectUnharmed(): Promise<void> {

@@ -77,7 +77,7 @@ export const ruleConditions = {
 /** The waits that the agent's other components report. */
 export const raisedConditions = {
   stateFileDamaged: fileDamaged,
-  stateDiskUnusable: { ...blocked, ...certain },
+  stateDiskUnusable: blocked,
   diskStalled: { ...blocked, ...certain, webhook: 'diskStalled', webhookDelayMsMax: 60_000 },
   hostCloned: { ...blocked, ...certain, webhook: 'hostCloned' },
   rolledBack: { ...blocked, webhook: 'rolledBack', alert: 'EtcdChangeRolledBack' },
