@@ -53,7 +53,7 @@ export class StateRecorder {
   private async saveFileSystems({ spec, observed }: HealAssessment, memory: StoredHealState): Promise<void> {
     const { data, localNode } = observed;
     // The record must keep pointing to the disk that has the newest data.
-    if (data.fileSystem === 'same' || data.isHidden) return;
+    if (data.fileSystem === 'same' || data.isDisplaced) return;
     const { dataDir } = spec.etcd;
     const hasClusterData = data.wal.kind === 'present' && data.wal.clusterId === localNode.clusterId;
     const isServing = observed.own.kind === 'answers' && observed.own.memberId === localNode.memberId;

@@ -3,7 +3,9 @@ import { appendFileSync, cpSync, existsSync, mkdirSync, renameSync, rmSync, syml
 import { dirname, join } from 'node:path';
 import { diagnoseMember, type Problem } from '@etcd-agent/protocol';
 import { beforeEach, describe, expect, it } from 'vitest';
+import { planBootPermit } from '../heal/plan/boot-permit.js';
 import { testMemberId } from '../heal/plan/testdata/observed-states.js';
+import { StateRecorder } from '../heal/state-recorder.js';
 import { bootPermitFile } from '../host/state/boot-permit.js';
 import { WalTracker } from '../member/data/wal-tracker.js';
 import { crashRestartBlocker } from '../member/service/crash-restart.js';
@@ -163,6 +165,22 @@ it('the agent records nothing about the copy, and revokes the boot permit', asyn
   expect(existsSync(bootPermitFile(paths))).toBe(false);
 });
 
+it.each([
+  ['a mounted copy', mountCopy],
+  ['a copy on the same file system', () => replaceWithCopy(node.dataDir)],
+])('the agent records nothing about %s if a shutdown stops etcd during the observation', async (_, hide) => {
+  const before = readFile(node.paths.healing);
+  hide();
+  node.etcd.beforeRequest = () => {
+    node.service = 'inactive';
+  };
+  const assessment = (await node.healer.assess())!;
+  const { events, observationHistory } = node.healer;
+  await new StateRecorder(node.host, events, observationHistory, {} as never).record(assessment);
+  expect(readFile(node.paths.healing)).toBe(before);
+  expect(planBootPermit(assessment.observed, assessment.plan)).not.toBe('grant');
+});
+
 it('once the files are back, the problem ends and etcd may restart after a crash', async () => {
   const verification = readFile(node.paths.diskVerified);
   replaceWithCopy(walDir);
@@ -180,6 +198,7 @@ describe('the first step', () => {
     node.facts = { order: { by: 'root' }, watchedMs: 3_600_000 };
     const { observed, plan } = (await node.healer.assess())!;
     expect(plan.decision?.step.kind).toBe('beginRepair');
+    expect(JSON.stringify(plan)).not.toContain('do not stop');
     node.facts = { data: observed.data };
     await node.run(plan.decision!.step);
     expect((await node.host.heal.read()).fileSystem?.id).toBe('new');

@@ -82,8 +82,11 @@ function agentProblems(host: HostState): Problem[] {
   const isSystemd = host.serviceManager === 'systemd';
   const start = isSystemd ? 'systemctl restart etcd-agent' : 'etcd-agent run';
   const problems: Problem[] = stateProblems.map(({ id, what, next }) => {
-    const { cause, consequence = fault.consequence } = problemCatalog.stateFileDamaged;
-    const words = id === 'stateFileDamaged' ? { cause, consequence, detail: what } : { cause: what };
+    const entry = id === 'nodeUnconfigured' ? undefined : problemCatalog[id];
+    const words = {
+      consequence: entry?.consequence ?? fault.consequence,
+      ...(entry && id === 'stateFileDamaged' ? { cause: entry.cause, detail: what } : { cause: what }),
+    };
     const action =
       id === 'nodeUnconfigured'
         ? commandAction(next, 'sends the configuration again')

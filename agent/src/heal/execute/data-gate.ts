@@ -15,7 +15,7 @@ import type { WalTracker } from '../../member/data/wal-tracker.js';
 import { summarizeService } from '../../member/service/summarize-service.js';
 import type { HealAssessment } from '../assessment.js';
 import { deriveIdentity } from '../observe/derive-state.js';
-import { hasHiddenFiles } from '../observe/local/hidden-files.js';
+import { observeOpenFiles } from '../observe/local/hidden-files.js';
 import { dataDirFacts } from '../observe/local/local-facts.js';
 import type { Observer } from '../observe/observer.js';
 import { isStopped } from '../plan/conditions.js';
@@ -111,7 +111,8 @@ export class DataGate {
     const { dataDir } = spec.etcd;
     if (pid === undefined || !(await openFiles.areDisplaced(dataDir, pid))) return;
     const { data } = await this.storedFacts(spec);
-    if (await hasHiddenFiles(this.host, openFiles, { dataDir, pid }, data))
+    const { isHidden } = await observeOpenFiles(this.host, openFiles, { dataDir, pid }, data);
+    if (isHidden)
       throw new Fault('refused', `cannot ${action} ${spec.node}: ${hiddenFilesText}`, 'coordinator status');
   }
 

@@ -45,7 +45,7 @@ import {
   deriveQuorumProbes,
 } from './derive-state.js';
 import { busyEtcdText } from './local/busy-etcd-detector.js';
-import { hasHiddenFiles } from './local/hidden-files.js';
+import { observeOpenFiles } from './local/hidden-files.js';
 import { addressFacts, storageFacts } from './local/host-facts.js';
 import { certificateFacts, dataDirFacts } from './local/local-facts.js';
 import { ServiceHistory } from './local/service-history.js';
@@ -280,7 +280,8 @@ export class Observer {
     const own = deriveLocalEtcd(spec, observation, service);
     // An operator's override must be read before the WAL tracker learns that etcd serves, and replaces it.
     const checks = await this.data.observe(spec, { service, own, cluster, data, journal }, observation, pid);
-    const isHidden = await hasHiddenFiles(watched, this.followedLog.openFiles, { dataDir, pid }, data);
+    const openFiles = await observeOpenFiles(watched, this.followedLog.openFiles, { dataDir, pid }, data);
+    const isHidden = openFiles.isHidden === true;
     const isBehind = checks.disk.kind === 'checked' && checks.disk.behind;
     const diskChange =
       isHidden || isBehind || checks.database?.kind === 'damaged'
@@ -307,7 +308,7 @@ export class Observer {
       data: {
         ...data,
         started: data.startedHere || isListed,
-        ...(isHidden && { isHidden }),
+        ...openFiles,
         ...(diskChange && { diskChange }),
         ...(await this.unresponsive.find(spec, own, journal?.joining === true, pid)),
       },

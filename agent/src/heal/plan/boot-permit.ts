@@ -39,7 +39,7 @@ const lateAddressMsMax = 30_000;
  */
 export function planBootPermit(observed: ObservedState, plan: HealPlan): 'grant' | 'revoke' | 'keep' {
   const { own, data, localNode } = observed;
-  if (knownHazard(observed, plan) !== undefined || data.isHidden) return 'revoke';
+  if (knownHazard(observed, plan) !== undefined || data.isDisplaced) return 'revoke';
   const isServing =
     own.kind === 'answers' && own.healthy && !own.isLearner && own.memberId === localNode.memberId;
   return isServing && data.wal.kind === 'present' && data.fileSystem === 'same' ? 'grant' : 'keep';

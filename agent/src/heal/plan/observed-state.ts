@@ -196,7 +196,9 @@ export interface DataDirFacts {
    */
   readonly nameCame: boolean;
   readonly fileSystem: 'same' | 'other' | 'neverSeen';
-  /** Set if the running etcd uses other files than those that the rest of these facts describe. */
+  /** Set if the observed etcd used other files than those that the rest of these facts describe. */
+  readonly isDisplaced?: true;
+  /** Set if that etcd is still running. */
   readonly isHidden?: true;
   /** Set only if the files are hidden, or if they may be an outdated copy. */
   readonly diskChange?: DiskChange;

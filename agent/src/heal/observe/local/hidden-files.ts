@@ -5,15 +5,16 @@ import { summarizeService } from '../../../member/service/summarize-service.js';
 import type { DataDirFacts } from '../../plan/observed-state.js';
 
 /** @param pid the etcd process that was running before `data` was read */
-export async function hasHiddenFiles(
+export async function observeOpenFiles(
   { files, services }: Pick<AgentHost, 'files' | 'services'>,
   openFiles: OpenFiles,
   { dataDir, pid }: { readonly dataDir: string; readonly pid: number | undefined },
   data: DataDirFacts,
-): Promise<boolean> {
-  if (pid === undefined || !(await openFiles.areDisplaced(dataDir, pid, files))) return false;
+): Promise<Pick<DataDirFacts, 'isDisplaced' | 'isHidden'>> {
+  if (pid === undefined || !(await openFiles.areDisplaced(dataDir, pid, files))) return {};
   // A WAL that has disappeared from its own file system was deleted, and the agent repairs that.
-  if (data.wal.kind === 'none' && data.fileSystem !== 'other') return false;
+  if (data.wal.kind === 'none' && data.fileSystem !== 'other') return {};
   // A restore, a repair or a change of `walDir` moves the files just after it has stopped etcd.
-  return summarizeService(await services.observe()).pid === pid;
+  const isRunning = summarizeService(await services.observe()).pid === pid;
+  return { isDisplaced: true, ...(isRunning && { isHidden: true }) };
 }

@@ -10,12 +10,11 @@ export const hiddenFilesText = 'etcd is writing to files that are no longer in i
 export function hiddenFilesRule(observed: ObservedState): HealOutcome {
   const { data, journal, order } = observed;
   if (!data.isHidden) return noAction;
-  const toOutcome = journal === undefined && order === undefined ? blockOutcome : reportOutcome;
-  return toOutcome(
-    'filesHidden',
-    `${hiddenFilesText}${previousDiskText(data)}; do not stop etcd, reboot the host or erase the old disk`,
-    { ...diskChangeEvidence(data), remedy: remedyOf(observed) },
-  );
+  const reason = `${hiddenFilesText}${previousDiskText(data)}`;
+  const evidence = { ...diskChangeEvidence(data), remedy: remedyOf(observed) };
+  if (journal !== undefined || order !== undefined) return reportOutcome('filesHidden', reason, evidence);
+  const warning = 'do not stop etcd, reboot the host or erase the old disk';
+  return blockOutcome('filesHidden', `${reason}; ${warning}`, evidence);
 }
 
 export function diskChangeEvidence({ diskChange }: DataDirFacts): DecisionEvidence {
