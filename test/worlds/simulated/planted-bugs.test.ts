@@ -25,7 +25,7 @@ interface Pin {
 }
 
 const healingPins: Readonly<Record<string, Pin>> = {
-  noQuorumGuard: { seed: 25, breaks: 'I3' },
+  noQuorumGuard: { seed: 19, breaks: 'I3' },
   emptyStart: { seed: 5, breaks: 'I4' },
   wipeBeforeRemove: { seed: 1, breaks: 'I5' },
   lockTrusted: { seed: 106, breaks: 'I3' },
