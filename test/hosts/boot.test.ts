@@ -193,7 +193,7 @@ function defineTests(lab: Lab): void {
     await etcd0.sh('echo "logLevl: info" >>/etc/etcd-agent/agent.yaml');
     const node = '/usr/lib/etcd-agent/bin/node';
     await etcd1.must('mv', node, '/root/node');
-    await etcd2.sh(`echo "${stateDir} ${stateDir} none bind,ro 0 0" >>/etc/fstab`);
+    await etcd2.sh(`cp -a ${stateDir}/identity.json /root; echo damaged >${stateDir}/identity.json`);
     await lab.onAll((host) => host.powerCut());
     await lab.onAll((host) => host.boot());
     await waitForUnitStatus(
@@ -214,7 +214,7 @@ function defineTests(lab: Lab): void {
     const fixedMs = Date.now();
     await etcd0.sh('sed -i /logLevl/d /etc/etcd-agent/agent.yaml');
     await etcd1.must('mv', '/root/node', node);
-    await etcd2.sh(`systemctl stop etcd-agent; umount ${stateDir}; : >/etc/fstab; systemctl daemon-reload`);
+    await etcd2.sh(`cp -a /root/identity.json ${stateDir}`);
     await lab.onAll((host) => host.must('systemctl', 'restart', 'etcd-agent'));
     await pollUntil('every agent has compared its member', 180_000, async () => {
       const events = eventsSince(lab, fixedMs).filter(({ rule }) => rule === 'unverifiedStart');
