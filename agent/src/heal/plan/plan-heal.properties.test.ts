@@ -226,6 +226,7 @@ const blockers: readonly ((state: ObservedState) => Partial<ObservedState>)[] = 
   ({ localNode }) => ({ localNode: { ...localNode, freeBytes: 0 } }),
   ({ localNode }) => ({ localNode: { ...localNode, stateBytes: 0 }, order: { by: 'ann' } }),
   ({ data }) => ({ data: { ...data, moveBlocker: 'immutable' }, order: { by: 'ann' } }),
+  ({ data }) => ({ data: { ...data, isDisplaced: true, isHidden: true } }),
   ({ policy }) => ({ policy: { ...policy, mode: 'watch' } }),
   () => ({ cluster: { kind: 'unknown', why: 'no leader', responding: 1 } }),
   () => ({ hashes: { kind: 'disputed', groups: [[testMemberId(0)], [testMemberId(2)]], copies: [] } }),
