@@ -173,7 +173,6 @@ class ForcedRun {
       if (await cluster.becomesHealthy(10_000)) return true;
       const waiting = this.#names.find((node) => cluster.waitingRules(node).includes('writesLost'));
       if (waiting !== undefined) this.#requestReplacement(waiting);
-      if (cluster.etcd.leadingNode() === undefined) await this.#discardStopMark();
       if (cluster.clock.nowMs > untilMs) {
         const waits = this.#names.map((node) => `${node}: ${cluster.waitingRules(node).join()}`);
         invariants.note('I6', `not healed: ${await cluster.healthProblem()}; ${waits.join('; ')}`);
@@ -250,12 +249,6 @@ class ForcedRun {
     this.cluster.log.add('fault', `${this.#forced} purges its WAL`);
     purgeWal(disk);
     for (const node of this.#others) this.lastCopy.movable.add(this.#dataOf(node));
-  }
-
-  /** The simulated stop mark has only its first line, so any write by the shell's etcd contradicts it. */
-  async #discardStopMark(): Promise<void> {
-    if (this.#inShell !== undefined && this.cluster.waitingRules(this.#forced).includes('rejoinRolledBack'))
-      await this.#inject({ kind: 'powerCut', on: this.#forced, forMs: 5_000 });
   }
 
   /** Without learners, a second member costs the quorum until it runs, so the agents never add one. */

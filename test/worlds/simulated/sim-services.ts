@@ -465,8 +465,9 @@ export class SimService {
   #writeStopMark(unit: EtcdUnit): void {
     const { disk } = this.outside;
     const verified = unit.diskVerifiedFile!;
-    const text = disk.entry(verified) && this.#fingerprint(unit);
-    if (text === undefined) return;
+    const lines = disk.entry(verified) && this.#stopMarkLines(unit);
+    if (lines === undefined) return;
+    const text = `${lines.exact}\n${lines.written}\n`;
     disk.write(stopMarkPaths(verified).mark, new TextEncoder().encode(text), 0o644);
     disk.rename(verified, stopMarkPaths(verified).suspended);
   }
@@ -477,20 +478,23 @@ export class SimService {
     const verified = unit.diskVerifiedFile!;
     const { mark, suspended } = stopMarkPaths(verified);
     if (disk.entry(verified) || !disk.entry(suspended) || !disk.entry(mark)) return;
-    if (new TextDecoder().decode(disk.read(mark)) === this.#fingerprint(unit))
-      disk.rename(suspended, verified);
+    const [exact] = new TextDecoder().decode(disk.read(mark)).split('\n');
+    if (exact === this.#stopMarkLines(unit)?.exact) disk.rename(suspended, verified);
   }
 
-  #fingerprint({ dataDir }: EtcdUnit): string | undefined {
+  #stopMarkLines({ dataDir }: EtcdUnit): { exact: string; written: string } | undefined {
     const { disk, bootId } = this.outside;
     const walDir = `${dataDir}/member/wal`;
     const status = disk.status(dataDir);
     const newest = disk.status(walDir).kind === 'directory' ? disk.list(walDir).at(-1) : undefined;
     if (newest === undefined || !('ino' in status)) return undefined;
-    const sum = createHash('sha1')
-      .update(disk.read(`${walDir}/${newest}`))
-      .digest('hex');
-    return `${bootId()} ${status.dev}:${status.ino} ${sum} ${newest}\n`;
+    const sha1 = (bytes: Uint8Array): string => createHash('sha1').update(bytes).digest('hex');
+    const segment = disk.read(`${walDir}/${newest}`);
+    const nonzero = segment.filter((byte) => byte !== 0);
+    return {
+      exact: `${bootId()} ${status.dev}:${status.ino} ${sha1(segment)} ${newest}`,
+      written: `${nonzero.length} ${sha1(nonzero)}`,
+    };
   }
 
   /** Models the systemd adapter's `stop`. */
