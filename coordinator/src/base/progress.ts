@@ -1,6 +1,9 @@
 /** Progress reporting for work that takes more than a second. */
 export interface PhaseReporter {
-  /** Shows what the phase is waiting for, replacing the previous note. */
+  /**
+   * Shows what the phase is waiting for, replacing the previous note. Plain output samples the notes, so use
+   * `showNotice` for a message that must not be lost.
+   */
   note(text: string): void;
 }
 
@@ -9,10 +12,7 @@ export interface Progress {
   phase<T>(title: string, run: (report: PhaseReporter) => Promise<T>): Promise<T>;
 }
 
-/**
- * Throttles progress updates to one every `step` percent, starting at 0%. Reporting every chunk would flood plain-text
- * output, where each update is a new line.
- */
+/** Rounds progress down to multiples of `step` percent, and reports each one once, starting at 0%. */
 export function throttleByPercent(
   step: number,
   report: (percent: number, total: number) => void,

@@ -6,6 +6,10 @@ import { writeStderr } from './streams.js';
 
 /** Minimum terminal width for showing spinners. On a narrower terminal, the spinner lines would wrap. */
 const columnsMin = 40;
+/** Delay before a phase's first note in plain output. It doubles with each printed note. */
+const noteDelayMsMin = 5_000;
+/** A long phase still shows that it advances. */
+const noteDelayMsMax = 60_000;
 
 /** @param detail without a spinner, `brief` prints only each phase's title */
 export function createProgressReporter(detail: 'full' | 'brief' = 'full'): Progress {
@@ -37,18 +41,39 @@ const plainProgress: Progress = {
   async phase(title, run) {
     const startedAt = performance.now();
     writeStderr(`${title} ...\n`);
-    let last = '';
-    const value = await run({
-      note: (text) => {
-        if (text === last) return;
-        last = text;
-        writeStderr(`  ${text}\n`);
-      },
-    });
+    const notes = new SampledNotes();
+    const value = await run({ note: (text) => notes.update(text) }).finally(() => notes.close());
     writeStderr(`${title}: done (${seconds(startedAt)})\n`);
     return value;
   },
 };
+
+/** A log cannot replace a line, so it gets only the current note, at growing intervals. A short phase prints none. */
+class SampledNotes {
+  private current = '';
+  private printed = '';
+  private delayMs = noteDelayMsMin;
+  private timer: NodeJS.Timeout | undefined;
+  private isClosed = false;
+
+  update(text: string): void {
+    this.current = text;
+    if (!this.isClosed) this.timer ??= setTimeout(() => this.print(), this.delayMs).unref();
+  }
+
+  close(): void {
+    this.isClosed = true;
+    clearTimeout(this.timer);
+  }
+
+  private print(): void {
+    this.timer = undefined;
+    if (this.current === this.printed) return;
+    this.printed = this.current;
+    this.delayMs = Math.min(2 * this.delayMs, noteDelayMsMax);
+    writeStderr(`  ${this.current}\n`);
+  }
+}
 
 const spinnerProgress: Progress = {
   async phase(title, run) {

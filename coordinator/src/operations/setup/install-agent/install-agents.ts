@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import type { CommandContext } from '../../../base/context.js';
 import type { Failure } from '../../../base/failure.js';
 import { mapInParallel } from '../../../base/in-parallel.js';
+import { showNotice } from '../../../base/notices.js';
 import {
   type Cluster,
   clusterLinkCredentials,
@@ -77,10 +78,10 @@ export function installAgentsChange(
         return mapInParallel(hosts, parallel, async (host) => {
           const outcome = await installAsStep(host, { ...context, report }, operation);
           finished += 1;
-          const failed = context.signal.aborted
-            ? 'interrupted; a running package manager continues'
-            : 'failed';
-          report(host.target.nodeAddress, outcome.failure === undefined ? 'done' : failed);
+          const { nodeAddress } = host.target;
+          if (outcome.failure !== undefined && context.signal.aborted)
+            showNotice(`${nodeAddress.name}: interrupted; a running package manager continues`);
+          else report(nodeAddress, outcome.failure === undefined ? 'done' : 'failed');
           return { target: host.target, outcome };
         });
       }),

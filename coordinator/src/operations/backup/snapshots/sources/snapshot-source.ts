@@ -6,6 +6,7 @@ import type { KeySelection } from '@etcd-agent/protocol';
 import { Fault, historyLimits, LinkError } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
+import { showNotice } from '../../../../base/notices.js';
 import { callWithProgress } from '../../../../cluster/agents/data-call.js';
 import { toNodeFailure } from '../../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../../cluster/link/dial-node.js';
@@ -96,7 +97,7 @@ export async function withSelectedKeys<T>(
         // An older agent, or one without disk space, can still send the whole file.
         if (!(error instanceof Fault) || error.kind === 'refused')
           throw hostedReadFailure(link, source.name, error);
-        report.note(`downloading the whole snapshot instead: ${error.message}`);
+        showNotice(`downloading the whole snapshot instead: ${error.message}`);
         return undefined;
       }
     },

@@ -4,6 +4,7 @@
  */
 
 import { Failure } from '../../../../base/failure.js';
+import { showNotice } from '../../../../base/notices.js';
 import type { PhaseReporter } from '../../../../base/progress.js';
 import type { NodeLink } from '../../../../cluster/link/dial-node.js';
 import { MemberClients, memberEndpoints } from '../../../../cluster/members/member-clients.js';
@@ -57,7 +58,7 @@ export async function checkRestoredMembers({
     credentials,
     members.members.map(({ memberId }) => memberId),
   );
-  for (const { type } of alarms) report.note(`disarmed a stale ${type} alarm from a previous member`);
+  for (const { type } of alarms) showNotice(`disarmed a stale ${type} alarm from a previous member`);
   const observation = await verifyCluster({ ...options, record: members, unhealthyMax });
   report.note('comparing the keys of all members');
   // A member without quorum cannot confirm that it is up to date. Its agent compares the hashes once it has recovered.
