@@ -128,6 +128,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/el-profile.test.ts': 40,
   'test/hosts/etcd-install.test.ts': 80,
   'test/hosts/habits.test.ts': 250,
+  'test/hosts/long-stops.test.ts': 200,
   'test/hosts/healing.test.ts': 140,
   'test/hosts/host-states.test.ts': 300,
   'test/hosts/incidents.test.ts': 160,

@@ -169,6 +169,8 @@ async function openServices(
           restartBlocker: crashRestartBlocker,
           logger: log.child({ part: 'supervisor' }),
         }),
+    linuxFiles,
+    paths.plannedStop,
   );
 }
 

@@ -242,6 +242,8 @@ export function agentPaths(config: AgentConfig) {
     runReserve: join(config.runDir, 'reserve'),
     firstStartPermit: join(config.runDir, 'may-start-empty'),
     diskVerified: join(config.runDir, 'cleared'),
+    /** When the agent stopped etcd. Exists until etcd runs again. */
+    plannedStop: join(config.runDir, 'planned-stop'),
     /** How long a start has waited for unreachable agents. */
     peerWait: join(config.runDir, 'peer-wait.json'),
     /** Exists during an automatic defragmentation, and contains its timeout in milliseconds. */

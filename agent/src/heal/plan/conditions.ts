@@ -107,18 +107,13 @@ export function previousClusterReason({
   return `the WAL belongs to cluster ${previous}, which an operator has replaced with cluster ${localNode.clusterId}`;
 }
 
-/** Whether etcd was stopped manually. Any clean stop is assumed to be manual. */
-export function isManuallyStopped({ service }: Pick<ObservedState, 'service'>): boolean {
-  return service.kind === 'inactive' && service.stoppedCleanly;
-}
-
 /**
  * Returns true if etcd is waiting for this agent to start it. This happens if the systemd unit's start condition
- * failed, or if etcd exited while the agent was down.
+ * failed, if etcd exited while the agent was down, or if a planned stop was interrupted.
  */
-export function isStartRequested(observed: Pick<ObservedState, 'service'>): boolean {
-  const { kind } = observed.service;
-  return kind === 'conditionFailed' || (kind === 'inactive' && !isManuallyStopped(observed));
+export function isStartRequested({ service }: Pick<ObservedState, 'service'>): boolean {
+  if (service.kind === 'conditionFailed') return true;
+  return service.kind === 'inactive' && (!service.stoppedCleanly || service.plannedStopAgeMs !== undefined);
 }
 
 /** Whether etcd is fully stopped, with no automatic restart pending. */

@@ -20,9 +20,9 @@ test.each<[string, boolean, Partial<ObservedState>]>([
 );
 
 test('if the agent itself stopped etcd, the stop is reported only if it lasts, and as a planned operation', () => {
-  const brief = observed(stoppedState({ ...manualStop, isStopPlanned: true }));
+  const brief = observed(stoppedState({ ...manualStop, plannedStopAgeMs: 0 }));
   expect(isBriefPlannedStop(brief, planHeal(brief))).toBe(true);
-  const longStop = observed(stoppedState({ ...manualStop, isStopPlanned: true, forMs: 20_000 }));
+  const longStop = observed(stoppedState({ ...manualStop, plannedStopAgeMs: 0, forMs: 20_000 }));
   expect(isBriefPlannedStop(longStop, planHeal(longStop))).toBe(false);
   expect(planHeal(longStop).waiting).toMatchObject([
     { reason: expect.stringContaining('planned operation') },

@@ -21,5 +21,5 @@ export function forbidsManualStart(observed: ObservedState, { decision, waiting 
 /** Whether etcd is only down for a moment because the agent is restarting it, which is not worth an event. */
 export function isBriefPlannedStop({ service }: ObservedState, { decision, waiting }: HealPlan): boolean {
   const isOnlyStopped = decision === undefined && waiting.at(-1)?.rule === 'startEtcd';
-  return isOnlyStopped && service.isStopPlanned === true && service.forMs < plannedStopMsMax;
+  return isOnlyStopped && service.plannedStopAgeMs !== undefined && service.forMs < plannedStopMsMax;
 }

@@ -138,8 +138,10 @@ export interface ServiceFacts {
   /** Human-readable details of the service state, for display only. */
   readonly detail: string;
   readonly stoppedCleanly: boolean;
-  /** Set if this agent stopped etcd itself, for example to restart it. */
-  readonly isStopPlanned?: boolean;
+  /** Set if etcd is inactive because nothing has started it since the boot. */
+  readonly hasNotRun?: true;
+  /** Set if the agent stopped etcd itself, for example to restart it. Unlike `forMs`, it spans restarts of the agent. */
+  readonly plannedStopAgeMs?: number;
   /** Set if a requested start, unlike an automatic restart, is waiting for this agent. */
   readonly isStartWaiting?: boolean;
   /** Uptime, if etcd is running. */

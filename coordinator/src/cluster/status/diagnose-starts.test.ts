@@ -4,6 +4,7 @@ import { type StagedNode, waitOf } from '../../testing/status-facts.js';
 import {
   diagnosisOf,
   everyNode,
+  failed,
   listOf,
   lost,
   paused,
@@ -93,3 +94,19 @@ describe('if a majority was rolled back, recover comes first, and the alternativ
     expect(problem!.alternatives.map((each) => each.hosts)).toEqual(hosts);
   });
 });
+
+test.each(['startEtcd', 'rejoinDataGone'])(
+  'while %s waits after a manual stop, the member can be started, or replaced if there is a quorum',
+  (rule) => {
+    const n1 = failed(`${rule}/stoppedByHand`);
+    const [withQuorum, without] = [{ n1 }, { n0: survivor, n1, n2: lost }].map((staged) =>
+      diagnosisOf(staged)
+        .problems.flatMap(({ action, alternatives }) => [action, ...alternatives])
+        .map(({ command }) => command),
+    );
+    for (const commands of [withQuorum, without])
+      expect(commands).toContain('systemctl start --no-block etcd');
+    expect(withQuorum).toContain('coordinator member replace n1');
+    expect(without).not.toContain('coordinator member replace n1');
+  },
+);

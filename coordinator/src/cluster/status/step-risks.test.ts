@@ -42,6 +42,7 @@ const states: StagedNode[] = [
     'etcdCrashes/diskFull',
     'etcdCrashes/outOfMemory',
     'startEtcd/stoppedByHand',
+    'rejoinDataGone/stoppedByHand',
     'rejoinRemoved',
   ].map((wait) => failed(wait)),
   ...[

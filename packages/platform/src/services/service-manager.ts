@@ -120,8 +120,10 @@ export type ServiceState =
       readonly result: string;
       /** Whether etcd was stopped on request. Under systemd, this is also true for a unit that has not run yet. */
       readonly stoppedCleanly: boolean;
+      /** Set under systemd if etcd has not been started since the boot. */
+      readonly hasNotRun?: true;
       /** Set by the agent if it requested the stop itself. */
-      readonly isPlanned?: true;
+      readonly plannedAt?: Date;
       readonly enabled: 'yes' | 'no' | 'unknown';
     }
   /** etcd exited and will not be restarted automatically. */

@@ -106,6 +106,10 @@ test.each([
     { kind: 'inactive', result: 'success', stoppedCleanly: true, enabled: 'yes' },
   ],
   [
+    `${loaded}ActiveState=inactive\nResult=success\nInactiveExitTimestampMonotonic=0\nUnitFileState=enabled\n`,
+    { kind: 'inactive', result: 'success', stoppedCleanly: true, hasNotRun: true, enabled: 'yes' },
+  ],
+  [
     `${loaded}ActiveState=inactive\nResult=success\nUnitFileState=disabled\n`,
     { kind: 'inactive', result: 'success', stoppedCleanly: true, enabled: 'no' },
   ],

@@ -16,6 +16,7 @@ export const unitStateProperties = [
   'ExecMainCode',
   'ExecMainStatus',
   'ExecMainStartTimestampMonotonic',
+  'InactiveExitTimestampMonotonic',
   'ConditionResult',
   'ConditionTimestampMonotonic',
   'NeedDaemonReload',
@@ -128,6 +129,7 @@ export function stateFromProperties(
             kind: 'inactive',
             result: value('Result'),
             stoppedCleanly: value('Result') === 'success',
+            ...(value('InactiveExitTimestampMonotonic') === '0' && { hasNotRun: true }),
             enabled: enabled(value('UnitFileState')),
           };
     }

@@ -19,6 +19,7 @@ import {
   resumeHealing,
 } from './catalog-entry.js';
 
+const manualStart = 'systemctl start --no-block etcd';
 const wrongKeys = 'Keys may be wrong or missing on this member';
 
 /** A member with one of these faults cannot help to form a quorum. */
@@ -47,7 +48,7 @@ export const dataFaults = {
     isBrief: true,
     actions: (context) => [context.recovery ?? moveDataAside(context)],
   },
-  dataMissing: { cause: "the member's data is gone", isBrief: true, actions: repair },
+  dataMissing: { cause: "the member's data is gone", isBrief: true, actions: repairMissingData },
   dataDamaged: {
     cause: "the member's database or WAL is damaged",
     consequence: wrongKeys,
@@ -160,6 +161,14 @@ function repair(context: ActionContext, override?: string | number | boolean): A
   return [waitAction('the agent replaces the member, normally within a minute')];
 }
 
+/** After a manual stop, the operator may only be moving the data. */
+function repairMissingData(context: ActionContext): Actions {
+  if (context.blocker !== 'stoppedByHand') return repair(context);
+  const startEtcd = conditional('if you put the data back', hostCommand(context.nodes, manualStart));
+  if (blockedRepair(context) !== undefined) return [...repair(context), startEtcd];
+  return [requestReplacement(context), startEtcd, ...keepStopped(context)];
+}
+
 /** Without a quorum, the previous disk may have the only copy of the latest writes. */
 function afterPreviousDisk(context: ActionContext, steps: Actions): Actions {
   const { evidence, hasQuorum, recovery, blocker } = context;
@@ -221,7 +230,7 @@ function restart({ coordinator, nodes }: ActionContext): Action {
 }
 
 function start(context: ActionContext): Actions {
-  const { coordinator, nodes, blocker, healing } = context;
+  const { nodes, blocker, healing } = context;
   if (blocker === 'otherWork') return [waitAction('the agent starts etcd after its defragmentation')];
   if (blocker === 'askingOthers')
     return [
@@ -242,11 +251,17 @@ function start(context: ActionContext): Actions {
     return [
       request(context, restart(context)) ?? waitAction('the agent starts etcd, normally within a minute'),
     ];
-  const pause = commandAction(`${coordinator} heal pause --for 2h --reason maintenance`);
+  const mayReplace = blockedRepair(context) === undefined && healing !== 'paused';
   return [
-    hostCommand(nodes, 'systemctl start --no-block etcd'),
-    ...(healing === 'on' ? [conditional('to keep etcd stopped', pause)] : []),
+    hostCommand(nodes, manualStart),
+    ...keepStopped(context),
+    ...(mayReplace ? [conditional('to replace the member now', replaceMembers(context))] : []),
   ];
+}
+
+function keepStopped({ coordinator, healing }: ActionContext): Action[] {
+  const pause = commandAction(`${coordinator} heal pause --for 2h --reason maintenance`);
+  return healing === 'on' ? [conditional('to keep etcd stopped', pause)] : [];
 }
 
 function skipWait({ hosts, evidence: { override } }: ActionContext, risk: string): Action[] {

@@ -130,7 +130,9 @@ export function serviceFacts(
     enabled: services.kind === 'systemd' && 'enabled' in state ? (state.enabled ?? 'unknown') : 'yes',
     detail,
     stoppedCleanly: state.kind === 'inactive' && state.stoppedCleanly,
-    ...(state.kind === 'inactive' && state.isPlanned && { isStopPlanned: true }),
+    ...(state.kind === 'inactive' && state.hasNotRun && { hasNotRun: true }),
+    ...(state.kind === 'inactive' &&
+      state.plannedAt && { plannedStopAgeMs: measured.wallMs - state.plannedAt.getTime() }),
     ...(state.kind === 'conditionFailed' && state.isRequested && { isStartWaiting: true }),
     upMs: Math.max(measured.forMs, startedAt === undefined ? 0 : measured.wallMs - startedAt),
     forMs: measured.forMs,

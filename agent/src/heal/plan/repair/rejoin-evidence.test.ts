@@ -145,6 +145,8 @@ describe('missing etcd data on the local node', () => {
       hasResponded: false,
     } as const;
     expectWaiting(wipedState({ service: manualStop }), /stopped manually and its WAL is missing/);
+    const plannedStop = { ...manualStop, plannedStopAgeMs: 30_000 };
+    expect(plannedStep(wipedState({ service: plannedStop }))?.kind).toBe('beginRepair');
   });
 
   it('makes the agent announce that it will rejoin even right after agent startup, but not while healing is paused', () => {

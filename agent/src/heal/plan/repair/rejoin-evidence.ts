@@ -10,7 +10,6 @@ import {
   awaitsFirstQuorum,
   hasCorruptAlarm,
   hasPreviousClusterData,
-  isManuallyStopped,
   isStopped,
   localMemberId,
   previousClusterReason,
@@ -27,6 +26,7 @@ import { blockOutcome, type HealOutcome, noAction, reportOutcome, stepOutcome } 
 import { unresolvedDivergence } from './divergence-rules.js';
 import { diskChangeEvidence, previousDiskText } from './hidden-files-rule.js';
 import { overrideEvidence } from './start-rules.js';
+import { stopDelay } from './stop-delay.js';
 
 export interface RejoinEvidence {
   readonly kind: 'evidence';
@@ -140,10 +140,11 @@ function rejoinDataGone(observed: ObservedState): RejoinFinding {
   if (oldId === undefined) return twoHosts(observed, 'rejoinDataGone');
   const removal = awaitManualRejoin(observed);
   if (removal !== undefined) return removal;
-  if (isManuallyStopped(observed) && service.forMs < policy.stoppedMs && !isReplacementRequested(observed))
+  const delay = stopDelay(observed);
+  if (delay !== undefined && !isReplacementRequested(observed))
     return blockOutcome(
-      'rejoinDataGone',
-      `etcd was stopped manually and its WAL is missing; checking again in ${formatDuration(policy.stoppedMs - service.forMs)}`,
+      delay.isManual ? 'rejoinDataGone/stoppedByHand' : 'rejoinDataGone',
+      `${delay.why} and its WAL is missing, so the repair waits for another ${formatDuration(delay.remainingMs)}`,
     );
   if (goneMs < policy.evidenceMs)
     return blockOutcome(

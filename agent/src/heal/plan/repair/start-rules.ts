@@ -1,12 +1,13 @@
 /** Decides when the healing loop starts etcd. Whether the data allows it is up to `decideDataUse`. */
 import { type DecisionEvidence, formatDuration, type WaitCause } from '@etcd-agent/protocol';
 import { decideDataUse, type Hazard } from '../../../host/plan/data-use.js';
-import { isEtcdRunning, isManuallyStopped, isStopped } from '../conditions.js';
+import { isEtcdRunning, isStopped } from '../conditions.js';
 import { findHazards } from '../hazards.js';
 import type { ObservedState } from '../observed-state.js';
 import { blockOutcome, type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
 import { crashCause, logCommandEvidence } from './crash-causes.js';
 import { findSilentPeers, unreachablePeersSuffix } from './silent-peers.js';
+import { stopDelay } from './stop-delay.js';
 
 const backoffMsMax = 60_000;
 
@@ -19,8 +20,8 @@ const refusalCauses: Partial<Record<Hazard, WaitCause>> = {
 };
 
 /**
- * Starts etcd if it is down and no automatic restart is pending. A manually stopped service is started only after
- * `stoppedMs`, and a disabled or masked service is never started.
+ * Starts etcd if it is down and no automatic restart is pending. A cleanly stopped service is started only after
+ * `stopDelay`, and a disabled or masked service is never started.
  */
 export function startEtcdRule(observed: ObservedState): HealOutcome {
   const { service, data, policy } = observed;
@@ -40,18 +41,15 @@ export function startEtcdRule(observed: ObservedState): HealOutcome {
       'startEtcd/masked',
       `etcd.service is ${service.kind === 'masked' ? 'masked' : 'disabled'}`,
     );
-  const isRecentStop = isManuallyStopped(observed) && service.forMs < policy.stoppedMs;
-  if (isRecentStop && policy.mode === 'watch' && !service.isStopPlanned)
-    return blockOutcome('startEtcd/mode', 'etcd was stopped manually; healing.mode is watch');
-  if (isRecentStop)
-    return blockOutcome(
-      service.isStopPlanned ? 'startEtcd' : 'startEtcd/stoppedByHand',
-      `etcd was stopped ${service.isStopPlanned ? 'for a planned operation' : 'manually'}; starting it again in ${formatDuration(policy.stoppedMs - service.forMs)}`,
-      {
-        forMs: service.forMs,
-      },
-    );
-  return planStart('boot', observed);
+  const delay = stopDelay(observed);
+  if (delay === undefined) return planStart('boot', observed);
+  if (delay.isManual && policy.mode === 'watch')
+    return blockOutcome('startEtcd/mode', `${delay.why}; healing.mode is watch`);
+  return blockOutcome(
+    delay.isManual ? 'startEtcd/stoppedByHand' : 'startEtcd',
+    `${delay.why}; starting it again in ${formatDuration(delay.remainingMs)}`,
+    { forMs: service.forMs },
+  );
 }
 
 /** Starts the stopped etcd once its data permits it and the restart backoff has elapsed. */
