@@ -108,7 +108,7 @@ function defineTests(lab: Lab): void {
       const { code, rows, stderr } = await installEtcd(lab, 'etcd0');
       expect(code).not.toBe(0);
       expect(rows[0]!.message).toContain('repositories have no etcd');
-      expect(stderr).toContain('from: file');
+      expect(stderr).toContain('from: release');
       expect(await unitProperty(etcd0, 'etcd.service', 'LoadState')).toBe('not-found');
       expect((await etcd0.run('test', '-e', record)).code).toBe(1);
       useLocalRepository(etcd0, etcdPackages());

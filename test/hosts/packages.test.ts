@@ -144,7 +144,7 @@ function defineTests(lab: Lab): void {
       const { code, rows, stderr } = await installEtcd(lab, 'etcd2');
       expect(code).not.toBe(0);
       expect(rows[0]!.message).toContain('repositories have no etcd');
-      expect(stderr).toContain('from: file');
+      expect(stderr).toContain('from: release');
     });
 
     test('installs etcd without enabling or starting it', async () => {

@@ -265,5 +265,6 @@ export {
   minorOf,
   minVersionsForUpgrade,
   parseEtcdVersion,
+  recommendedVersion,
   skipsMinor,
 } from './versions/versions.js';

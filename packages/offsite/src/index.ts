@@ -6,7 +6,7 @@ export { claimOwnership, foreignOwnerProblem, readOwnership } from './owner.js';
 export { type BucketAccess, probeBucket } from './probe.js';
 export { Bucket, type BucketOptions } from './s3/bucket.js';
 export { type HttpRoute, HttpRouteAgent } from './s3/connection.js';
-export { readUpTo, sendHttpRequest } from './s3/http-request.js';
+export { type HttpResponse, readUpTo, sendHttpRequest } from './s3/http-request.js';
 export type { StoredObject } from './s3/listing.js';
 export {
   deleteSnapshot,

@@ -173,7 +173,7 @@ describe.each(['apt', 'dnf'] as const)('package installation with %s', (manager)
     await expect(host.installer().install()).rejects.toMatchObject({
       kind: 'failed',
       message: expect.stringContaining('have no etcd'),
-      hint: expect.stringContaining('from: file'),
+      hint: expect.stringContaining('from: release'),
     });
     expect(host.masked).toBe(false);
     expect(await host.installer().unfinished()).toBe(false);

@@ -80,7 +80,11 @@ export class PackageInstaller {
   async install(): Promise<void> {
     const choice = await this.choice();
     if (choice.kind === 'unavailable')
-      throw new Fault('refused', choice.why, 'add etcd: { install: { from: file, ... } } to the topology');
+      throw new Fault(
+        'refused',
+        choice.why,
+        'add etcd: { install: { from: release, version: VERSION } } to the topology',
+      );
     const previous = await this.recordFile.read();
     const masked = await this.isMaskedByAgent(previous);
     await this.recordFile.save({ manager: choice.manager, masked, disabled: false });

@@ -6,6 +6,7 @@
  * Write advice with a single use at that use, and advice for one folder in that folder's advice.ts.
  */
 
+import { recommendedVersion } from '@etcd-agent/etcd';
 import { moveDataAsideCommand } from '@etcd-agent/protocol';
 import { type AdviceContext, hostReinstalledAdvice } from './advice.js';
 import { suggestedApplyCommand, suggestedStageCommand } from './apply-commands.js';
@@ -80,7 +81,7 @@ export const refusalAdvice = {
   upgradeForAuth: ({ version }: { readonly version: string }) => ({
     next: `choose etcd ${version} or newer (etcd.install in the topology, or the package on every host), then: ${coordinator()} upgrade`,
   }),
-  noEtcd: () => ({ next: `install etcd on the host, or ${addInstallSourceAdvice('...')}` }),
+  noEtcd: () => ({ next: `install etcd on the host, or ${addInstallSourceAdvice()}` }),
   etcdBroken: ({ node, path }: { node: string; path: string }) => ({ next: `on ${node}: ${path} --version` }),
   etcdFileLost: () => ({
     cause: 'the etcd archive is not included in exports of the state directory',
@@ -268,8 +269,8 @@ function commandsFor({ user, program, lacks, needsPassword }: LockedOutApplicati
   ];
 }
 
-export function addInstallSourceAdvice(install: string): string {
-  return `add etcd: { install: ${install} } to your topology file (see coordinator template), then ${suggestedApplyCommand()}`;
+export function addInstallSourceAdvice(): string {
+  return `add etcd: { install: { from: release, version: ${recommendedVersion} } } to your topology file, then ${suggestedApplyCommand()}`;
 }
 
 function newClientFiles(): string {

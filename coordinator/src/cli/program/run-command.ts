@@ -9,6 +9,7 @@ import { Cancellation } from '../../base/cancellation.js';
 import type { CommandContext } from '../../base/context.js';
 import { exitCodes, Failure } from '../../base/failure.js';
 import { setNoticeListener, showNotice } from '../../base/notices.js';
+import { removeTemporaryDirectories } from '../../base/temporary-directories.js';
 import { type CommandDefinition, manualStagesHelpGroup, readOptions } from '../definitions/define.js';
 import { type CliOptions, type CommandName, definitions } from '../definitions/index.js';
 import { outputFormatOption } from '../definitions/shared-options.js';
@@ -108,6 +109,7 @@ async function createContext(
     import('../output/terminal.js'),
   ]);
   setNoticeListener(printNotice);
+  process.once('exit', removeTemporaryDirectories);
   let stateDir: string | undefined;
   return {
     // Resolved on first use, so that a command without a state directory also works for a user without a home directory.

@@ -2,6 +2,7 @@
  * Runs the preflight checks. Facts are gathered from all nodes in parallel. Each node then probes the other nodes'
  * agent, client and peer ports. Finally, the temporary listeners used for the probes are closed.
  */
+
 import { randomBytes } from 'node:crypto';
 import { type KeyRequest, readCertificate } from '@etcd-agent/pki';
 import {
@@ -14,6 +15,7 @@ import {
 import { retainedCertificateAddresses } from '../../store/ca/ledger/retained-addresses.js';
 import { bindAddress } from '../../store/topology/addresses.js';
 import type { Topology } from '../../store/topology/read.js';
+import { isUploadedSource } from '../../store/topology/schema/install-settings.js';
 import { agentFeatureLevel } from '../agents/query-agents.js';
 import { withProbeListeners } from '../link/connect.js';
 import { toNodeFailure } from '../link/dial-error.js';
@@ -68,7 +70,7 @@ export async function runPreflight(
     const lookups = await resolveNodeHostnames(links);
     const wal = await Promise.all(links.map((link) => named(link, () => checkWalDir(link))));
     const security = await Promise.all(
-      links.map((link) => named(link, () => queryHostSecurity(link, links, install?.from === 'file'))),
+      links.map((link) => named(link, () => queryHostSecurity(link, links, isUploadedSource(install)))),
     );
     const reports = links.map((link, index) => ({
       nodeAddress: link.nodeAddress,

@@ -19,6 +19,7 @@ import {
   tokenRecordSchema,
 } from '../../store/state/records.js';
 import { recoveryGradeSchema, survivorSnapshotSchema } from '../../store/state/recovery-files.js';
+import { releaseDigestSchema } from '../../store/state/release-digests.js';
 import { savedSnapshotSchema } from '../../store/state/saved-snapshots.js';
 import { parseJson } from '../../store/state/state-dir.js';
 import type { StateFiles } from '../../store/state/state-encryption.js';
@@ -43,6 +44,7 @@ const schemas: readonly (readonly [path: RegExp, schema: z.ZodType])[] = [
   [/^ca\/standby-keys\.json$/, standbyCasSchema],
   [/^nodes\/.*\.json$/, nodeRecordSchema],
   [/^tokens\/.*\.json$/, tokenRecordSchema],
+  [/^releases\/.*\.json$/, releaseDigestSchema],
   [/^migration\.json$/, migrationRecordSchema],
   [/^survivors\/.*\/grade\.json$/, recoveryGradeSchema],
   [/^survivors\/.*\/pending\.json$/, z.array(survivorSnapshotSchema)],

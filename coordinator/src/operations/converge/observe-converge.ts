@@ -21,6 +21,7 @@ import { bootstrap } from '../setup/bootstrap/run.js';
 import { inspectHosts, type StoredCluster } from './inspect-hosts.js';
 import type { ConvergeFacts } from './plan/plan-stages.js';
 import { previewBackupKey } from './preview-backup-key.js';
+import { previewRelease } from './preview-release.js';
 import { type ConvergePreview, previewRunningCluster } from './preview-running.js';
 import type { ConvergeRequest } from './request.js';
 
@@ -71,6 +72,7 @@ export async function observeConverge(
       ...preview,
     };
   }
+  await previewRelease(context.progress, stored?.cluster.state, target, facts.hosts);
   const removed = target.nodes
     .filter(({ name }) => isRemoved(name))
     .map(

@@ -22,6 +22,7 @@ import {
 } from '../../store/topology/changes/edit.js';
 import { dnsNamesOf, nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { type ParsedTopology, parseTopology } from '../../store/topology/read.js';
+import { isUploadedSource } from '../../store/topology/schema/install-settings.js';
 import { applyChange } from '../change/apply/apply-change.js';
 import { readdressChange, readdressMsMax } from '../change/readdress/readdress-change.js';
 import { checkNameResolution } from '../rehearsal/check-names.js';
@@ -81,7 +82,7 @@ export async function previewRunningCluster(
   const observed = { ...(await change.observe(scope)), ...(createsKey && { uploads: undefined }) };
   // A restart would activate a newly installed etcd package without the upgrade checks, so that upgrade comes first.
   const isUpgradeFirst =
-    target.etcd.install?.from === 'package' && cluster.topology.etcd.install?.from !== 'file';
+    target.etcd.install?.from === 'package' && !isUploadedSource(cluster.topology.etcd.install);
   const live = withUpdatedAgents(observed.live!, updated);
   const expected = { ...observed, live: isUpgradeFirst ? withUpgradedEtcd(live) : live };
   const plan = change.plan(expected);

@@ -1,4 +1,5 @@
 /** Plans the etcd upgrade to the version in `etcd.install`, before `apply` has stored the new topology. */
+
 import { stat } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { parseEtcdVersion } from '@etcd-agent/etcd';
@@ -14,6 +15,7 @@ import { planUpgrade } from '../change/upgrade/plan/plan-upgrade.js';
 import type { UpgradeTarget } from '../change/upgrade/plan/upgrade-facts.js';
 import { upgradeChange } from '../change/upgrade/upgrade.js';
 import { openEtcdFile } from '../install-etcd/etcd-file.js';
+import { fetchRelease } from '../install-etcd/fetch-release.js';
 import { installRefusalFailure, stageEtcdFile } from '../install-etcd/install-on-nodes.js';
 import { customBinaryRefusal } from '../install-etcd/plan/plan-install.js';
 import { withoutNodes } from '../rolling/plan/next-member.js';
@@ -63,9 +65,16 @@ export async function previewUpgrade(
 
   let known: UpgradeTarget | undefined;
   const warnings: string[] = [];
-  if (install.from === 'file') {
-    const active = installations.find(({ value }) => value.installed?.sha256 === install.sha256)?.value
-      .installed;
+  if (install.from === 'release' && new Set([...versions, install.version]).size === 1) return { warnings };
+  if (install.from !== 'package') {
+    const hosts = installations.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, ...value }));
+    const file =
+      install.from === 'release'
+        ? await fetchRelease(context.progress, observed.cluster.state, install, hosts)
+        : observed.etcdFile;
+    const sha256 = file?.sha256 ?? install.sha256!;
+    const name = install.from === 'file' ? install.file : file!.releaseName!;
+    const active = hosts.find(({ installed }) => installed?.sha256 === sha256)?.installed;
     const refusal = installRefusalFailure(
       installations.flatMap(({ nodeAddress, value }) =>
         value.directory === null ? customBinaryRefusal(nodeAddress.name, value.etcd.path) : [],
@@ -76,14 +85,13 @@ export async function previewUpgrade(
     const text =
       active?.version ??
       (request.dryRun
-        ? /^etcd-v(\d+\.\d+\.\d+)-linux/.exec(basename(install.file))?.[1]
-        : await stage(context, observed, connections, install.sha256));
+        ? /^etcd-v(\d+\.\d+\.\d+)-linux/.exec(basename(name))?.[1]
+        : await stage(context, { ...observed, etcdFile: file }, connections, sha256));
     if (active == null && request.dryRun)
-      warnings.push(`warning: a dry run does not upload ${install.file}, so its etcd binary was not tested`);
-    if (text === undefined)
-      return { upgrade: { kind: 'unknown', nodes: members, file: install.file }, warnings };
+      warnings.push(`warning: a dry run does not upload ${name}, so its etcd binary was not tested`);
+    if (text === undefined) return { upgrade: { kind: 'unknown', nodes: members, file: name }, warnings };
     versions.add(text);
-    known = { version: parseEtcdVersion(text)!, sha256: install.sha256 };
+    known = { version: parseEtcdVersion(text)!, sha256 };
   }
   if (versions.size === 1) return { warnings: [] };
 

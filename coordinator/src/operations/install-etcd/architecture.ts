@@ -18,6 +18,7 @@ import {
   type InstallDecision,
   needsEtcdInstall,
 } from './plan/plan-install.js';
+import type { HostArchitecture } from './plan/release-files.js';
 
 /** Throws a Failure that lists every node that cannot run the etcd in the file at `path`. */
 export async function requireArchitecture(path: string, links: readonly NodeLink[]): Promise<void> {
@@ -36,9 +37,13 @@ export async function architectureRefusals(
   path: string,
   links: readonly NodeLink[],
 ): Promise<ArchitectureRefusal[]> {
-  const builtFor = links.length === 0 ? undefined : await architectureOfFile(path);
-  if (builtFor === undefined) return [];
-  const hosts = await Promise.all(
+  const binary = links.length === 0 ? undefined : await findEtcdBinary(path);
+  if (binary?.architecture === undefined) return [];
+  return findArchitectureMismatches(binary.architecture, await queryArchitectures(links));
+}
+
+export function queryArchitectures(links: readonly NodeLink[]): Promise<HostArchitecture[]> {
+  return Promise.all(
     links.map(async (link) => {
       const { architecture } = await link.call('install.look', {}).catch((error: unknown) => {
         throw toNodeFailure(link.nodeAddress, error);
@@ -46,7 +51,6 @@ export async function architectureRefusals(
       return { node: link.nodeAddress.name, architecture };
     }),
   );
-  return findArchitectureMismatches(builtFor, hosts);
 }
 
 /** Returns the links of the nodes on which etcd will be installed. */
@@ -58,17 +62,27 @@ export function linksNeedingEtcd(
   return links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
 }
 
-/** Returns undefined if the file is missing or holds no Linux etcd binary. The installation reports those errors. */
-async function architectureOfFile(path: string): Promise<string | undefined> {
+interface EtcdBinary {
+  /** The binary's path, if it is in an archive. */
+  readonly entry?: string;
+  /** Undefined if the binary is not for Linux. */
+  readonly architecture: string | undefined;
+}
+
+/** Returns undefined if the file is missing, or is an archive without etcd. The installation reports those errors. */
+export async function findEtcdBinary(path: string): Promise<EtcdBinary | undefined> {
   const archive = extract();
   try {
     const head = await linuxFiles.readHead(path, elfHeadBytes);
-    if (head[0] !== 0x1f || head[1] !== 0x8b) return elfArchitecture(head);
+    if (head[0] !== 0x1f || head[1] !== 0x8b) return { architecture: elfArchitecture(head) };
     // The loop below receives any error, and leaving the loop early aborts the pipeline.
     pipeline(createReadStream(path), createGunzip(), archive).catch(() => {});
     for await (const entry of archive) {
       if (entry.header.type === 'file' && basename(entry.header.name) === 'etcd')
-        return elfArchitecture(await headOf(entry as AsyncIterable<Buffer>));
+        return {
+          entry: entry.header.name,
+          architecture: elfArchitecture(await headOf(entry as AsyncIterable<Buffer>)),
+        };
       entry.resume();
     }
     return undefined;

@@ -14,7 +14,7 @@ function setUp() {
   const state = new MemoryStateDir(directory, {});
   const path = state.file('etcd.tgz');
   writeFileSync(path, 'etcd');
-  const check = () => checkEtcdFile(state.file('cluster.yaml'), { from: 'file', file: 'etcd.tgz', sha256 });
+  const check = () => checkEtcdFile(state.file('cluster.yaml'), { file: 'etcd.tgz', sha256 });
   return { state, path, check, stored: state.file('etcd', sha256) };
 }
 

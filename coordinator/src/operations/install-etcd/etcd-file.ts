@@ -11,12 +11,14 @@ import { etcdFileBytesMax } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { type LocalFile, openLocalFile } from '../../cluster/link/send-file.js';
+import { saveReleaseDigest } from '../../store/state/release-digests.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import type { InstallSource } from '../../store/topology/schema/schema.js';
 
 export interface VerifiedEtcdFile {
   readonly path: string;
   readonly sha256: string;
+  /** The published name of a release archive. Storing the file records its digest under this name. */
+  readonly releaseName?: string;
 }
 
 /**
@@ -25,7 +27,7 @@ export interface VerifiedEtcdFile {
  */
 export async function checkEtcdFile(
   topologyFile: string,
-  { file, sha256 }: Extract<InstallSource, { from: 'file' }>,
+  { file, sha256 }: { readonly file: string; readonly sha256: string },
 ): Promise<VerifiedEtcdFile> {
   const path = resolve(dirname(topologyFile), file);
   await verify(path, sha256, `etcd.install.file in ${topologyFile}`);
@@ -33,13 +35,21 @@ export async function checkEtcdFile(
 }
 
 /** Copies a verified file into the state directory, unless an intact copy already exists. */
-export async function storeEtcdFile(state: StateDir, { path, sha256 }: VerifiedEtcdFile): Promise<void> {
+export async function storeEtcdFile(state: StateDir, file: VerifiedEtcdFile): Promise<void> {
+  if (!(await isEtcdFileStored(state, file.sha256))) await copyIntoState(state, file);
+  if (file.releaseName !== undefined) await saveReleaseDigest(state, file.releaseName, file.sha256);
+}
+
+export function isEtcdFileStored(state: StateDir, sha256: string): Promise<boolean> {
   const kept = state.file('etcd', sha256);
-  const isWhole = await verify(kept, sha256, kept).then(
+  return verify(kept, sha256, kept).then(
     () => true,
     () => false,
   );
-  if (isWhole) return;
+}
+
+async function copyIntoState(state: StateDir, { path, sha256 }: VerifiedEtcdFile): Promise<void> {
+  const kept = state.file('etcd', sha256);
   await mkdir(state.file('etcd'), { recursive: true, mode: 0o700 });
   const half = `${kept}.half`;
   await rm(half, { force: true });

@@ -1,11 +1,13 @@
 /** Installs etcd from the source specified in the topology, without starting it. Skips hosts that already have etcd. */
 
+import { suggestedApplyCommand } from '../../base/advice/apply-commands.js';
 import { addInstallSourceAdvice } from '../../base/advice/refusals.js';
 import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { type AgentConnections, combineNodeFailures, connectToNodes } from '../../cluster/link/connect.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { readJoinToken } from '../../cluster/link/join-tokens.js';
 import {
   type Cluster,
@@ -14,28 +16,24 @@ import {
   openCluster,
 } from '../../cluster/record/open-cluster.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import type { InstallSource } from '../../store/topology/schema/install-settings.js';
 import type { AuditedSteps, Change, ResourceScope } from '../runner/change.js';
-import { linksNeedingEtcd, requireArchitecture } from './architecture.js';
+import { linksNeedingEtcd, queryArchitectures, requireArchitecture } from './architecture.js';
 import { checkEtcdFile, openEtcdFile, storeEtcdFile, type VerifiedEtcdFile } from './etcd-file.js';
+import { knownEtcdDigest, provideEtcdFile } from './etcd-source.js';
 import { decideEtcdInstalls, type EtcdInstallOutcome, installEtcdOnNodes } from './install-on-nodes.js';
-import {
-  describeInstallDecision,
-  type EtcdInstallSource,
-  type InstallDecision,
-  installEtcdFromFileAdvice,
-  needsEtcdInstall,
-} from './plan/plan-install.js';
+import { describeInstallDecision, type InstallDecision, needsEtcdInstall } from './plan/plan-install.js';
 
 export interface EtcdInstallRequest {
   /** The nodes to install etcd on. An empty list selects all nodes. */
   readonly nodes: readonly string[];
-  /** Absolute path of the etcd archive. Required after `state import`, because exports do not include the archive. */
+  /** Absolute path of the etcd archive. Exports do not include the archive. */
   readonly file: string | undefined;
 }
 
 interface Observed {
   readonly cluster: Cluster;
-  readonly source: EtcdInstallSource;
+  readonly source: InstallSource;
   readonly file: VerifiedEtcdFile | undefined;
   readonly connections: AgentConnections;
   /** Nodes with a pending join token. They cannot be inspected until they are enrolled. */
@@ -98,9 +96,8 @@ async function observe(
     throw new Failure({
       exit: 'usage',
       what: 'the topology does not specify an installation source for etcd',
-      next: addInstallSourceAdvice('...'),
+      next: addInstallSourceAdvice(),
     });
-  const file = request.file === undefined ? undefined : await checkFile(source, request.file);
   const nodeAddresses =
     request.nodes.length === 0
       ? cluster.nodeAddresses
@@ -114,7 +111,9 @@ async function observe(
     failures: all.failures.filter(({ nodeAddress }) => !toEnrol.includes(nodeAddress)),
   };
   if (connections.failures.length === nodeAddresses.length) throw combineNodeFailures(connections.failures);
-  const decisions = await decideEtcdInstalls(connections.links, source);
+  const file =
+    request.file === undefined ? undefined : await checkFile(cluster, connections.links, request.file);
+  const decisions = await decideEtcdInstalls(cluster.state, connections.links, source);
   // Open the stored etcd installation file now, so that even a dry run detects a missing file.
   if (source.from === 'file' && file === undefined && decisions.some(needsEtcdInstall))
     await (await openEtcdFile(cluster.state, source.sha256)).close();
@@ -126,12 +125,17 @@ async function observe(
   return { cluster, source, file, connections, toEnrol, decisions };
 }
 
-function checkFile(source: EtcdInstallSource, file: string): Promise<VerifiedEtcdFile> {
-  if (source.from === 'file') return checkEtcdFile('the topology', { ...source, file });
+async function checkFile(
+  { state, topology }: Cluster,
+  links: readonly NodeLink[],
+  file: string,
+): Promise<VerifiedEtcdFile> {
+  const sha256 = await knownEtcdDigest(state, topology.etcd.install, await queryArchitectures(links));
+  if (sha256 !== undefined) return checkEtcdFile('the topology', { file, sha256 });
   throw new Failure({
     exit: 'usage',
-    what: '--file cannot be used because the topology installs etcd from a package',
-    ...installEtcdFromFileAdvice(),
+    what: '--file cannot be used, because etcd.install has no checksum to verify it with',
+    next: `set etcd.install to { from: file, file: ${file}, sha256: HEX }, then ${suggestedApplyCommand()}`,
   });
 }
 
@@ -155,10 +159,11 @@ async function execute(
     try {
       const links = [...connections.links, ...enrolled.links];
       if (links.length === 0) throw combineNodeFailures([...connections.failures, ...enrolled.failures]);
-      const decisions = [...observed.decisions, ...(await decideEtcdInstalls(enrolled.links, source))];
+      const decisions = [...observed.decisions, ...(await decideEtcdInstalls(state, enrolled.links, source))];
+      const sha256 = await provideEtcdFile(progress, state, source, linksNeedingEtcd(links, decisions));
       const outcomes = await progress.phase(
         `Install etcd on ${decisions.map(({ node }) => node).join(', ')}`,
-        (report) => installEtcdOnNodes(state, links, source, decisions, report),
+        (report) => installEtcdOnNodes(state, links, sha256, decisions, report),
       );
       return {
         decisions,

@@ -30,7 +30,7 @@ it('etcd is installed only on the nodes that the plan selects', async () => {
   const decisions = ['held', 'package', 'refused'].map(
     (kind, at) => ({ node: `n${at}`, kind }) as InstallDecision,
   );
-  await installEtcdOnNodes(cluster.state, links, { from: 'package' }, decisions, report);
+  await installEtcdOnNodes(cluster.state, links, undefined, decisions, report);
   expect(cluster.history).toEqual(['install n1']);
   expect(installRefusalFailure(decisions)?.message).toContain('installed on n2');
   expect(installRefusalFailure(decisions.slice(0, 2))).toBeUndefined();
@@ -47,8 +47,9 @@ it('staging leaves the active binary in place, and fails if one node fails', asy
 it('a binary for another architecture is neither staged nor installed', async () => {
   const { cluster, links } = await setUp();
   vi.spyOn(architecture, 'requireArchitecture').mockRejectedValue(new Error('cannot run'));
-  const source = { from: 'file', file: 'etcd.tgz', sha256: 'b'.repeat(64) } as const;
   await expect(stageEtcdFile(file, links, report)).rejects.toThrow('cannot run');
-  await expect(installEtcdOnNodes(cluster.state, links, source, [], report)).rejects.toThrow('cannot run');
+  await expect(installEtcdOnNodes(cluster.state, links, 'b'.repeat(64), [], report)).rejects.toThrow(
+    'cannot run',
+  );
   expect(cluster.history).toEqual([]);
 });

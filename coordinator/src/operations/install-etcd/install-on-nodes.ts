@@ -7,14 +7,12 @@ import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { LocalFile } from '../../cluster/link/send-file.js';
 import { sendFile } from '../../cluster/link/send-file.js';
 import type { StateDir } from '../../store/state/state-dir.js';
+import type { InstallSource } from '../../store/topology/schema/install-settings.js';
 import { linksNeedingEtcd, requireArchitecture } from './architecture.js';
 import { openEtcdFile } from './etcd-file.js';
-import {
-  decideEtcdInstall,
-  type EtcdInstallSource,
-  type InstallDecision,
-  needsEtcdInstall,
-} from './plan/plan-install.js';
+import { knownEtcdDigest } from './etcd-source.js';
+import { decideEtcdInstall, type InstallDecision, needsEtcdInstall } from './plan/plan-install.js';
+import { commonArchiveName, mixedArchitecturesFailure } from './plan/release-files.js';
 
 /** Timeout for installing from an archive. It allows time to unpack and sync 70 MB on a slow disk. */
 const fileMsMax = 5 * 60_000;
@@ -33,33 +31,42 @@ export type EtcdInstallOutcome = { readonly node: string } & (
 
 /** Inspects each node and decides what to install. Throws a Failure for the first node that does not respond. */
 export async function decideEtcdInstalls(
+  state: StateDir,
   links: readonly NodeLink[],
-  source: EtcdInstallSource,
+  source: InstallSource,
 ): Promise<InstallDecision[]> {
-  return Promise.all(
+  const hosts = await Promise.all(
     links.map(async (link) => {
       try {
-        return decideEtcdInstall(link.nodeAddress.name, source, await link.call('install.look', {}));
+        return { node: link.nodeAddress.name, ...(await link.call('install.look', {})) };
       } catch (error) {
         throw toNodeFailure(link.nodeAddress, error);
       }
     }),
   );
+  const sha256 = await knownEtcdDigest(state, source, hosts);
+  const decisions = hosts.map((host) => decideEtcdInstall(host.node, { from: source.from, sha256 }, host));
+  if (source.from !== 'release' || commonArchiveName(source, hosts) !== undefined) return decisions;
+  const { what, where = [], next = '' } = mixedArchitecturesFailure(hosts).parts;
+  const refusal = { kind: 'refused', why: `${what} (${where.join(', ')})`, next } as const;
+  return decisions.map((each) => (needsEtcdInstall(each) ? { node: each.node, ...refusal } : each));
 }
 
-/** Installs etcd on the nodes that need it according to `decisions`. Per-node errors are returned rather than thrown. */
+/**
+ * Installs etcd on the nodes that need it according to `decisions`. `sha256` is the result of `provideEtcdFile`. Per-node
+ * errors are returned rather than thrown.
+ */
 export async function installEtcdOnNodes(
   state: StateDir,
   links: readonly NodeLink[],
-  source: EtcdInstallSource,
+  sha256: string | undefined,
   decisions: readonly InstallDecision[],
   report: PhaseReporter,
 ): Promise<EtcdInstallOutcome[]> {
   const toInstall = decisions.filter(needsEtcdInstall);
-  if (source.from === 'file')
-    await requireArchitecture(state.file('etcd', source.sha256), linksNeedingEtcd(links, decisions));
-  const file =
-    source.from === 'file' && toInstall.length > 0 ? await openEtcdFile(state, source.sha256) : undefined;
+  if (sha256 !== undefined)
+    await requireArchitecture(state.file('etcd', sha256), linksNeedingEtcd(links, decisions));
+  const file = sha256 !== undefined && toInstall.length > 0 ? await openEtcdFile(state, sha256) : undefined;
   const stand = new Map<string, string>();
   const reportProgress = (node: string, text: string) => {
     stand.set(node, text);

@@ -18,6 +18,7 @@ import { StateDir } from '../../store/state/state-dir.js';
 import { prepareStateEncryption } from '../../store/state/state-encryption.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { inspectHosts } from '../converge/inspect-hosts.js';
+import { previewRelease } from '../converge/preview-release.js';
 import { readOriginalRestoreOptions } from '../recovery/from-snapshot/pipeline/record.js';
 import {
   describeForgetHostsSteps,
@@ -100,6 +101,7 @@ async function observeLost(
   const { files, etcdFile, warnings } = await observeLostFiles(cluster, request);
   const { point, doubts, verify } = await findRecoveryPoint(context, cluster, request);
   const hosts = await inspectHosts(context, { ...request, reading }, targets, { cluster, record });
+  await previewRelease(context.progress, cluster.state, topology, hosts);
   const dataWarnings = await verify();
   return {
     kind: 'lost',

@@ -5,7 +5,7 @@ import type { StateFiles } from './state-encryption.js';
 
 const topLevel =
   /^(cluster\.yaml|audit\.jsonl|(snapshots|bootstrap.*|before-adoption|backup-key|s3-owner)\.json)$/;
-const folders = ['ca', 'admin', 'link', 'nodes', 'tokens', 'cfssl'] as const;
+const folders = ['ca', 'admin', 'link', 'nodes', 'tokens', 'cfssl', 'releases'] as const;
 
 /** The result is consistent only while the caller holds the state lock. */
 export async function readStateFiles(state: StateDir): Promise<StateFiles> {

@@ -75,7 +75,7 @@ type ReadNamed = (name: string, kind: 'text' | 'certificates') => string;
 /** Like `readTopology`, but parses a YAML string. `readNamed` is called to load each file that the YAML references. */
 export function parseTopology(text: string, label: string, readNamed: ReadNamed): ParsedTopology {
   const reading = readStrictYaml(text, topologySchema, label, {
-    concealed: [['snapshots', 's3'], ['webhook']],
+    concealed: [['snapshots', 's3'], ['webhook'], ['etcd', 'install', 'mirror']],
     spellings: topologySpellings,
   });
   if (reading.kind === 'problems') throw topologyFailure(label, reading.problems);

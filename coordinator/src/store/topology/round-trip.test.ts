@@ -74,7 +74,7 @@ const mutations: Readonly<Record<string, Mutation>> = {
     },
   },
   'an unknown etcd source': {
-    path: /etcd\.install.* must be \{ from: package \} or \{ from: file,/,
+    path: /etcd\.install.* must be \{ from: release, version: VERSION \}, \{ from: package \} or \{ from: file,/,
     change: (topology) => {
       topology.etcd = { ...topology.etcd, install: { from: 'internet' } as never };
     },

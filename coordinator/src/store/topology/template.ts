@@ -1,3 +1,4 @@
+import { recommendedVersion } from '@etcd-agent/etcd';
 import { etcdSettings } from './schema/etcd-settings.js';
 
 const settingLines = Object.values(etcdSettings).flatMap(({ template }) => template);
@@ -33,6 +34,7 @@ etcd:
   # listenClient: [127.0.0.1]        # in addition to the node address; use [0.0.0.0] for all interfaces
   ${settingLines.join('\n  ')}
   # How to install etcd on hosts that do not have it. If omitted, etcd must already be installed.
+  # install: { from: release, version: ${recommendedVersion} }   # downloaded once, on this host
   # install: { from: package }       # use apt, dnf or yum on each host
   # install: { from: file, file: etcd-v3.6.18-linux-amd64.tar.gz, sha256: HEX }   # relative to this file; uploaded to each host
 

@@ -176,6 +176,9 @@ const features: Readonly<Record<EtcdMinor, MinorFeatures>> = {
   '3.7': since37,
 };
 
+/** The release for a new cluster. The previous minor version has had more use than the newest. */
+export const recommendedVersion: Release = '3.6.18';
+
 const knownMinors = Object.keys(features) as EtcdMinor[];
 const newestMinor = knownMinors.at(-1)!;
 

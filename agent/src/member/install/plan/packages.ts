@@ -153,7 +153,7 @@ export const packageEnvironment = { DEBIAN_FRONTEND: 'noninteractive' } as const
 
 /** Derives the likely cause and a suggested fix from the package manager's output. */
 export function explainPackageFailure(tail: string): { readonly cause: string; readonly next: string } {
-  const fromFile = 'add etcd: { install: { from: file, ... } } to the topology (coordinator template)';
+  const fromRelease = 'add etcd: { install: { from: release, version: VERSION } } to the topology';
   if (
     /Unable to locate package|no installation candidate|No match for argument|Unable to find a match|No package etcd available|Nothing to do/i.test(
       tail,
@@ -161,7 +161,7 @@ export function explainPackageFailure(tail: string): { readonly cause: string; r
   ) {
     return {
       cause: "this host's repositories have no etcd package (EL8 and later do not ship one)",
-      next: `enable a repository that provides etcd, or ${fromFile}`,
+      next: `enable a repository that provides etcd, or ${fromRelease}`,
     };
   }
   if (/dpkg was interrupted/i.test(tail))
@@ -188,7 +188,7 @@ export function explainPackageFailure(tail: string): { readonly cause: string; r
   )
     return {
       cause: 'that host cannot reach its repositories',
-      next: `fix the host's network access, or ${fromFile}`,
+      next: `fix the host's network access, or ${fromRelease}`,
     };
   return {
     cause: 'the package manager failed',

@@ -17,6 +17,7 @@ import {
   type TakenSnapshot,
   verifyTakenSnapshot,
 } from '../../backup/snapshots/take-snapshot.js';
+import { provideEtcdFile } from '../../install-etcd/etcd-source.js';
 import {
   decideEtcdInstalls,
   installEtcdOnNodes,
@@ -52,18 +53,19 @@ export async function rehearseTakeover(
 }
 
 /** Installs etcd from `etcd.install` without starting it. Throws Failure if that is not the running version. */
-export function installEtcd(
+export async function installEtcd(
   { progress }: CommandContext,
   { cluster: { state, topology }, links: all, version }: TakeoverObservation,
   nodes: readonly string[],
 ): Promise<void> {
+  const links = all.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
+  const source = topology.etcd.install!;
+  const sha256 = await provideEtcdFile(progress, state, source, links);
   return progress.phase(`Install etcd on ${nodes.join(', ')}`, async (report) => {
-    const links = all.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
-    const source = topology.etcd.install!;
-    const decisions = await decideEtcdInstalls(links, source);
+    const decisions = await decideEtcdInstalls(state, links, source);
     const refusal = installRefusalFailure(decisions);
     if (refusal !== undefined) throw refusal;
-    for (const outcome of await installEtcdOnNodes(state, links, source, decisions, report)) {
+    for (const outcome of await installEtcdOnNodes(state, links, sha256, decisions, report)) {
       if (outcome.kind === 'failed') throw outcome.failure;
       if (outcome.version !== version)
         throw new Failure({

@@ -24,8 +24,9 @@ import { preserveRetentionNotation } from '../../../store/topology/changes/edit.
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import { dnsNamesOf, nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import type { ParsedTopology } from '../../../store/topology/read.js';
-import { requireArchitecture } from '../../install-etcd/architecture.js';
-import { checkEtcdFile, storeEtcdFile } from '../../install-etcd/etcd-file.js';
+import { queryArchitectures, requireArchitecture } from '../../install-etcd/architecture.js';
+import { checkEtcdFile, storeEtcdFile, type VerifiedEtcdFile } from '../../install-etcd/etcd-file.js';
+import { fetchRelease } from '../../install-etcd/fetch-release.js';
 import { checkNameResolution } from '../../rehearsal/check-names.js';
 import { requireUsableSnapshotDir } from '../../rehearsal/check-snapshot-dir.js';
 import { rehearseTopology } from '../../rehearsal/rehearse.js';
@@ -62,7 +63,7 @@ export interface ApplyObservation extends ApplyFacts {
   readonly reading: ParsedTopology;
   readonly connections: AgentConnections;
   /** The etcd archive to install. Set only if the new topology changes the archive. */
-  readonly etcdFile: Awaited<ReturnType<typeof checkEtcdFile>> | undefined;
+  readonly etcdFile: VerifiedEtcdFile | undefined;
   /** Messages listing the new endpoints and the clients that still use the old ones. */
   readonly clientNotes: readonly string[];
   /** Warnings shown if some of a removed node's certificates cannot be revoked. */
@@ -95,6 +96,7 @@ export function applyChange(
     async observe(scope) {
       const cluster = await openCluster(context.stateDir);
       return observeApply(
+        context,
         scope,
         cluster,
         preserveRetentionNotation(cluster.topology, await read(cluster)),
@@ -254,6 +256,7 @@ function withSecret<C extends SecretConfig>(
 }
 
 async function observeApply(
+  { progress }: CommandContext,
   scope: ResourceScope,
   cluster: Cluster,
   reading: ParsedTopology,
@@ -264,11 +267,10 @@ async function observeApply(
   const record = await readClusterRecord(state);
   await refuseDuringRestore(cluster.state, record);
   const { topology: target } = reading;
-  const { install } = target.etcd;
-  const etcdFile =
-    install?.from === 'file' && diffTopologies(topology, target).some(isInstallSourceChange)
-      ? await checkEtcdFile(file, install)
-      : undefined;
+  const install = diffTopologies(topology, target).some(isInstallSourceChange)
+    ? target.etcd.install
+    : undefined;
+  let etcdFile = install?.from === 'file' ? await checkEtcdFile(file, install) : undefined;
   const stored = { cluster, record, reading, target, etcdFile };
   if (record?.completedAt === undefined || record.resetting === true)
     return { ...stored, live: undefined, connections: { links: [], failures: [] }, clientNotes: [] };
@@ -285,11 +287,10 @@ async function observeApply(
     cluster,
     known.map((node) => targetOf(node) ?? node),
   );
-  if (etcdFile !== undefined)
-    await requireArchitecture(
-      etcdFile.path,
-      connections.links.filter(({ nodeAddress }) => targetOf(nodeAddress) !== undefined),
-    );
+  const staying = connections.links.filter(({ nodeAddress }) => targetOf(nodeAddress) !== undefined);
+  if (install?.from === 'release' && staying.length > 0)
+    etcdFile = await fetchRelease(progress, state, install, await queryArchitectures(staying));
+  if (etcdFile !== undefined) await requireArchitecture(etcdFile.path, staying);
   const closing = known
     .filter((node) => targetOf(node)?.clientURL !== node.clientURL)
     .map(({ name }) => name);
@@ -302,6 +303,7 @@ async function observeApply(
   );
   return {
     ...stored,
+    etcdFile,
     connections,
     live: {
       ...facts,

@@ -1,4 +1,5 @@
 /** Collects the upgrade planner's input from every member and its agent. */
+
 import { mkdtemp, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -27,6 +28,7 @@ import type { AdminCredentials } from '../../../cluster/members/probe-members.js
 import { type MaintenanceContext, openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { saveSnapshot } from '../../backup/snapshots/save-snapshot.js';
 import { readSnapshotBackend } from '../../backup/snapshots/snapshot-file.js';
+import { provideEtcdFile } from '../../install-etcd/etcd-source.js';
 import { stageEtcdOnNodes } from '../../install-etcd/install-on-nodes.js';
 import { refuseHiddenFiles } from '../../rolling/plan/check-restarts.js';
 import type { ResourceScope } from '../../runner/change.js';
@@ -128,12 +130,14 @@ async function findTarget(
   known: UpgradeTarget | undefined,
 ): Promise<UpgradeTarget> {
   const { install } = cluster.topology.etcd;
-  if (install?.from === 'file') {
-    if (known?.sha256 === install.sha256) return known;
+  if (install?.from === 'file' && known?.sha256 === install.sha256) return known;
+  if (install?.from === 'release' && known?.version.text === install.version) return known;
+  const sha256 = await provideEtcdFile(progress, cluster.state, install, connections.links);
+  if (sha256 !== undefined) {
     const text = await progress.phase('Upload etcd to the hosts', (report) =>
-      stageEtcdOnNodes(cluster.state, connections.links, install.sha256, report),
+      stageEtcdOnNodes(cluster.state, connections.links, sha256, report),
     );
-    return { version: parseEtcdVersion(text)!, sha256: install.sha256 };
+    return { version: parseEtcdVersion(text)!, sha256 };
   }
   const nodes = connections.links.map(({ nodeAddress }) => nodeAddress.name);
   const version = commonInstalledVersion(nodes, await installedEtcdVersions(connections));

@@ -166,8 +166,10 @@ function bootstrapStage({ target, desired, lifecycle, joining, leaving = [] }: C
     .filter(({ name }) => joining.includes(name))
     .map(({ name, clientURL }) => `${name} (${clientURL})`)
     .join(', ');
+  const { install } = target.etcd;
+  const etcd = install?.from === 'release' ? `etcd ${install.version}` : 'etcd';
   const join = [
-    ...(target.etcd.install === undefined ? [] : [`install etcd on ${joining.join(', ')} if needed`]),
+    ...(install === undefined ? [] : [`install ${etcd} on ${joining.join(', ')} if needed`]),
     'check the hosts, test the etcd settings and issue certificates; stop if any check fails',
     lifecycle === 'running' ? `add ${nodes} to the cluster` : `start a new cluster on ${nodes}`,
   ];

@@ -12,7 +12,7 @@ import {
 
 const sha256 = 'ab'.repeat(32);
 const fromPackage: EtcdInstallSource = { from: 'package' };
-const fromFile: EtcdInstallSource = { from: 'file', file: './etcd.tar.gz', sha256 };
+const fromFile: EtcdInstallSource = { from: 'file', sha256 };
 const directory = '/usr/local/lib/etcd-agent/etcd';
 
 /** A Debian host without etcd, with the overrides in `change` applied. */
@@ -36,11 +36,11 @@ describe('a host without etcd', () => {
     expect(decideEtcdInstall('n', fromFile, bare())).toMatchObject({ kind: 'send', directory });
   });
 
-  it('cannot install etcd from a package without a usable package manager, and the error suggests "from: file"', () => {
+  it('cannot install etcd from a package without a usable package manager, and the error suggests "from: release"', () => {
     const installation = bare({ installPackage: { kind: 'unavailable', why: 'systemd does not run here' } });
     expect(decideEtcdInstall('n', fromPackage, installation)).toMatchObject({
       kind: 'refused',
-      next: expect.stringContaining('from: file'),
+      next: expect.stringContaining('from: release'),
     });
     expect(decideEtcdInstall('n', fromFile, installation)).toMatchObject({ kind: 'send' });
   });

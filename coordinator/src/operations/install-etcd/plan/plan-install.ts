@@ -3,11 +3,11 @@
 import type { EtcdInstallation } from '@etcd-agent/protocol';
 import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { addInstallSourceAdvice, refusalAdvice } from '../../../base/advice/refusals.js';
-import type { Remedy } from '../../../base/failure.js';
+import { type HostArchitecture, releaseArchitecture } from './release-files.js';
 
-/** Where to install etcd from. Corresponds to `etcd.install` in the topology. */
+/** `sha256` is undefined for a release that has not been downloaded yet. */
 export type EtcdInstallSource =
-  { readonly from: 'package' } | { readonly from: 'file'; readonly file: string; readonly sha256: string };
+  { readonly from: 'package' } | { readonly from: 'file' | 'release'; readonly sha256: string | undefined };
 
 /**
  * The action to take on one node. `present` means that etcd is already installed. `held` means that installation is
@@ -48,17 +48,17 @@ function byPackage(
   if (held !== null) return { node, kind: 'held', why: held };
   if (directory === null) return customBinaryRefusal(node, etcd.path);
   if (choice.kind === 'unavailable')
-    return { node, kind: 'refused', why: choice.why, ...installEtcdFromFileAdvice() };
+    return { node, kind: 'refused', why: choice.why, next: addInstallSourceAdvice() };
   return { node, kind: 'package', manager: choice.manager, packages: choice.packages };
 }
 
 /** Plans an installation from the given file, even if the host already has a different etcd binary. */
 function byFile(
   node: string,
-  sha256: string,
+  sha256: string | undefined,
   { etcd, held, installed, directory }: EtcdInstallation,
 ): InstallDecision {
-  if (installed?.sha256 === sha256 && etcd.kind === 'found')
+  if (sha256 !== undefined && installed?.sha256 === sha256 && etcd.kind === 'found')
     return { node, kind: 'present', why: `${etcd.path} ${etcd.version} was installed from this file` };
   if (held !== null) return { node, kind: 'held', why: held };
   if (directory === null) return customBinaryRefusal(node, etcd.path);
@@ -101,16 +101,12 @@ export function describeInstallDecision(decision: InstallDecision): string {
   }
 }
 
-export function installEtcdFromFileAdvice(): Remedy {
-  return { next: addInstallSourceAdvice('{ from: file, file: F, sha256: HEX }') };
-}
-
 export type ArchitectureRefusal = Extract<InstallDecision, { kind: 'refused' }>;
 
 /** Decides which hosts cannot run an etcd binary. Architectures use Node's names, such as `x64` and `arm64`. */
 export function findArchitectureMismatches(
   builtFor: string,
-  hosts: readonly { readonly node: string; readonly architecture: string }[],
+  hosts: readonly HostArchitecture[],
 ): ArchitectureRefusal[] {
   // The topology names one file for all hosts, so choosing another file cannot help a mixed cluster.
   const isMixed = new Set(hosts.map(({ architecture }) => architecture)).size > 1;
@@ -119,18 +115,13 @@ export function findArchitectureMismatches(
     .map(({ node, architecture }) => ({
       node,
       kind: 'refused',
-      why: `the file in etcd.install is built for ${releaseName(builtFor)}, but the host is ${releaseName(architecture)}`,
+      why: `the file in etcd.install is built for ${releaseArchitecture(builtFor)}, but the host is ${releaseArchitecture(architecture)}`,
       ...(isMixed
         ? {
             next: `one file cannot serve hosts of different architectures: set etcd.install to { from: package }, or remove it and install the same etcd version on each host, then ${suggestedApplyCommand()}`,
           }
         : {
-            next: `set etcd.install in your topology file to the linux-${releaseName(architecture)} release of etcd, then ${suggestedApplyCommand()}; if other nodes have a different architecture, use { from: package } instead`,
+            next: `set etcd.install in your topology file to the linux-${releaseArchitecture(architecture)} release of etcd, then ${suggestedApplyCommand()}; if other nodes have a different architecture, use { from: package } instead`,
           }),
     }));
-}
-
-/** Returns the name that etcd's release archives use for an architecture. */
-function releaseName(architecture: string): string {
-  return architecture === 'x64' ? 'amd64' : architecture;
 }

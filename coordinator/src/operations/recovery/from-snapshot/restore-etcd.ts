@@ -11,6 +11,7 @@ import type { ClusterRecord, EtcdBinaries } from '../../../store/state/records.j
 import { etcdBinariesSchema } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { architectureRefusals } from '../../install-etcd/architecture.js';
+import { knownEtcdDigest } from '../../install-etcd/etcd-source.js';
 import { stageEtcdOnNodes } from '../../install-etcd/install-on-nodes.js';
 import { chooseRestoreEtcd, type EtcdBinary, type RestoreEtcdChoice } from './plan/choose-etcd.js';
 
@@ -34,22 +35,23 @@ export async function observeRestoreEtcd(
   });
   const choose = (named?: EtcdBinary) =>
     chooseRestoreEtcd(installed, named, parseEtcdVersion(record.etcdVersion)!);
-  const { install } = topology.etcd;
+  const hosts = responded.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, ...value }));
+  const sha256 = await knownEtcdDigest(state, topology.etcd.install, hosts);
   const isPinned = responded.some(({ value }) => value.directory === null);
-  if (install?.from !== 'file' || isPinned || installed.every(({ program }) => program === install.sha256))
+  if (sha256 === undefined || isPinned || installed.every(({ program }) => program === sha256))
     return choose();
   // If the etcd archive is missing (for example, after `state import`), use the installed etcd rather than block the
   // restore.
-  if (!(await state.names('etcd')).includes(install.sha256)) return choose();
+  if (!(await state.names('etcd')).includes(sha256)) return choose();
   // Do the same if a host cannot run the archive's etcd.
-  if ((await architectureRefusals(state.file('etcd', install.sha256), links)).length > 0) return choose();
+  if ((await architectureRefusals(state.file('etcd', sha256), links)).length > 0) return choose();
   const levels = await agentFeatureLevels(connections);
   // Keep the installed etcd if any agent is too old to upgrade or downgrade etcd from a file.
   if ([...levels.values()].some((level) => !hasCapability(level, 'upgrades'))) return choose();
   const version = await progress.phase('Upload etcd to the hosts', (report) =>
-    stageEtcdOnNodes(state, links, install.sha256, report),
+    stageEtcdOnNodes(state, links, sha256, report),
   );
-  const etcd = choose({ program: install.sha256, version: parseEtcdVersion(version)! });
+  const etcd = choose({ program: sha256, version: parseEtcdVersion(version)! });
   if (etcd.change !== undefined)
     requireCapability(levels, 'downgradingRestores', `a restore that downgrades to etcd ${version}`);
   return etcd;

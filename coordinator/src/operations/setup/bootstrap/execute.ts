@@ -24,6 +24,8 @@ import { withKeyPins } from '../../../cluster/specs/publish-specs.js';
 import { readAdoptedPki } from '../../../store/ca/adopted.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
+import { linksNeedingEtcd } from '../../install-etcd/architecture.js';
+import { provideEtcdFile } from '../../install-etcd/etcd-source.js';
 import {
   decideEtcdInstalls,
   installEtcdOnNodes,
@@ -92,9 +94,7 @@ export class BootstrapExecution {
           );
         });
       case 'install':
-        return progress.phase(`Install etcd on ${formatNodeList(step.nodes)}`, (report) =>
-          this.install(step.nodes, report),
-        );
+        return this.install(step.nodes);
       case 'preflight':
         return this.preflight(step.nodes);
       case 'certify':
@@ -135,25 +135,29 @@ export class BootstrapExecution {
     }
   }
 
-  private async install(nodes: readonly string[], report: PhaseReporter): Promise<void> {
+  private async install(nodes: readonly string[]): Promise<void> {
     const { state, topology } = this.options.cluster;
     const links = this.options.links.named(nodes);
     const source = topology.etcd.install!;
-    const decisions = await decideEtcdInstalls(links, source);
+    const decisions = await decideEtcdInstalls(state, links, source);
     const refusal = installRefusalFailure(decisions);
     if (refusal !== undefined) throw refusal;
-    const outcomes = await installEtcdOnNodes(state, links, source, decisions, report);
-    const failures = outcomes.flatMap((outcome) =>
-      outcome.kind === 'failed'
-        ? [
-            {
-              nodeAddress: links.find(({ nodeAddress }) => nodeAddress.name === outcome.node)!.nodeAddress,
-              failure: outcome.failure,
-            },
-          ]
-        : [],
-    );
-    if (failures.length > 0) throw combineNodeFailures(failures);
+    const { progress } = this.options.context;
+    const sha256 = await provideEtcdFile(progress, state, source, linksNeedingEtcd(links, decisions));
+    await progress.phase(`Install etcd on ${formatNodeList(nodes)}`, async (report) => {
+      const outcomes = await installEtcdOnNodes(state, links, sha256, decisions, report);
+      const failures = outcomes.flatMap((outcome) =>
+        outcome.kind === 'failed'
+          ? [
+              {
+                nodeAddress: links.find(({ nodeAddress }) => nodeAddress.name === outcome.node)!.nodeAddress,
+                failure: outcome.failure,
+              },
+            ]
+          : [],
+      );
+      if (failures.length > 0) throw combineNodeFailures(failures);
+    });
   }
 
   private async preflight(nodes: readonly string[]): Promise<void> {

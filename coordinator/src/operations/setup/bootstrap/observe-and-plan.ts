@@ -92,7 +92,7 @@ async function readNodeFacts({ cluster, links, record }: Connected): Promise<Boo
 async function nodesToInstall({ cluster, links, reset }: Connected): Promise<readonly string[] | undefined> {
   const source = cluster.topology.etcd.install;
   if (source === undefined) return undefined;
-  const decisions = await decideEtcdInstalls(links.all, source);
+  const decisions = await decideEtcdInstalls(cluster.state, links.all, source);
   const refusal = installRefusalFailure(decisions);
   if (refusal !== undefined) throw refusal;
   const nodes = decisions

@@ -28,11 +28,11 @@ import {
 } from '../../../cluster/status/security/certificates.js';
 import { checkCommand } from '../../../store/audit/audit-log.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
+import type { InstallSource } from '../../../store/topology/schema/install-settings.js';
 import { architectureRefusals, linksNeedingEtcd } from '../../install-etcd/architecture.js';
 import { decideEtcdInstalls } from '../../install-etcd/install-on-nodes.js';
 import {
   describeInstallDecision,
-  type EtcdInstallSource,
   type InstallDecision,
   needsEtcdInstall,
 } from '../../install-etcd/plan/plan-install.js';
@@ -148,10 +148,10 @@ function expiryFindings(node: string, rows: readonly CertificateView[]): Preflig
 async function decide(
   state: StateDir,
   links: readonly NodeLink[],
-  source: EtcdInstallSource | undefined,
+  source: InstallSource | undefined,
 ): Promise<InstallDecision[]> {
   if (source === undefined) return [];
-  const decisions = await decideEtcdInstalls(links, source);
+  const decisions = await decideEtcdInstalls(state, links, source);
   if (source.from !== 'file') return decisions;
   const refused = await architectureRefusals(
     state.file('etcd', source.sha256),

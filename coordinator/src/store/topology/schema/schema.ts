@@ -2,11 +2,12 @@
 
 import { isIP } from 'node:net';
 import { expiryMsMax, subjectNameSchema } from '@etcd-agent/pki';
-import { nameSchema, pathSchema, portSchema, sha256Schema } from '@etcd-agent/protocol';
+import { nameSchema, pathSchema, portSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { goDurationText } from '../../../base/durations.js';
 import { etcdSettingSchemas } from './etcd-settings.js';
 import { healingSchema } from './healing-settings.js';
+import { installSchema } from './install-settings.js';
 import { maintenanceSchema } from './maintenance-settings.js';
 import { durationSchema } from './quantities.js';
 import { snapshotsSchema } from './snapshot-settings.js';
@@ -28,7 +29,7 @@ const address = z
 
 /** An IP address or a DNS name. The last label must start with a letter, so a mistyped IP address is not a valid name. */
 const hostName = /^(?=.{1,253}$)([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)*[a-z]([a-z0-9-]{0,61}[a-z0-9])?$/i;
-const host = z
+export const hostSchema = z
   .string()
   .refine((text) => isIP(text) !== 0 || hostName.test(text), {
     error: (issue) =>
@@ -144,10 +145,10 @@ const adoptedSwitch = z.boolean().optional();
 
 const nodeSchema = z.strictObject({
   name: nameSchema.describe('Node name, also used as the etcd member name.'),
-  address: host.describe(
+  address: hostSchema.describe(
     'IP address or DNS name that clients, the coordinator and the other nodes use to reach the node. With a DNS name, etcd listens on all interfaces.',
   ),
-  peerAddress: host
+  peerAddress: hostSchema
     .optional()
     .describe('IP address or DNS name for traffic between etcd members. Defaults to address.'),
   dns: z.array(dnsName).max(16).optional().describe("DNS names to include in the node's server certificate."),
@@ -171,29 +172,6 @@ const nodeSchema = z.strictObject({
     .optional()
     .describe('Replaces etcd.plaintext. Use false for no plaintext.'),
 });
-
-const installSchema = z
-  .discriminatedUnion(
-    'from',
-    [
-      z.strictObject({
-        from: z.literal('package').describe("Install etcd with each host's package manager."),
-      }),
-      z.strictObject({
-        from: z.literal('file').describe('Upload a local file to each host.'),
-        file: z
-          .string()
-          .min(1)
-          .max(4096)
-          .regex(/^[^\0\n]*$/, 'is not a valid path')
-          .describe('Path to an etcd release archive (.tar.gz) or etcd binary, relative to this file.'),
-        sha256: sha256Schema.describe('Checksum of the file, as printed by sha256sum.'),
-      }),
-    ],
-    { error: 'must be { from: package } or { from: file, file: PATH, sha256: HEX }' },
-  )
-  .describe('How to install etcd on hosts that do not have it. If omitted, etcd must already be installed.');
-export type InstallSource = z.infer<typeof installSchema>;
 
 export const topologySchema = z.strictObject({
   name: nameSchema.describe('Cluster name. It is part of every node identity and cannot be changed later.'),

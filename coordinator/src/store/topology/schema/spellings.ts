@@ -17,6 +17,7 @@ export const topologySpellings: AlternativeSpellings = (text, key) => [
   text.replace(/(?<=\d) ?([a-z]+)/gi, (whole, word: string) => unitOf(word) ?? whole),
   key.endsWith('Percent') && /^\d+ ?%$/.test(text) ? Number.parseInt(text, 10) : text,
   text.replace(/^(\/.+)\/$/, '$1'),
+  key === 'version' ? text.replace(/^v/i, '') : text,
   text.replace(/^\[([\da-f:.]+)\]$/i, '$1'),
   text.replace(/^[\dA-F]{64}$|^https?:/i, (hexOrScheme) => hexOrScheme.toLowerCase()),
 ];
