@@ -1,14 +1,17 @@
 /**
- * Replays the code blocks of "Create a cluster" in README.md verbatim on bare hosts. The tests also perform the steps that
- * its text describes: copying the packages to the first host and editing the topology.
+ * Replays the code blocks of "Create a cluster" in README.md on hosts without etcd, adding only a mirror of etcd's releases.
+ * The tests also perform the steps that its text describes: copying the packages, and editing the topology later.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { needs } from '../tools/needs.js';
+import { uninstallEtcdAndTools } from './lab/etcd-packages.js';
 import { distributionOnly, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import { commandMsMax, type Lab } from './lab/lab.js';
 import { checkoutDir, fiveHostNames, hostNames } from './lab/paths.js';
+import { type LabMirror, startLabMirror } from './lab/release-mirror.js';
 import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
 
 const section = readFileSync(join(checkoutDir, 'README.md'), 'utf8')
@@ -16,10 +19,11 @@ const section = readFileSync(join(checkoutDir, 'README.md'), 'utf8')
   .find((text) => text.startsWith('Create a cluster'))!;
 const blocks = [...section.matchAll(/^```\n([\s\S]*?)^```$/gm)].map(([, text]) => text!);
 
-await hostSuite(() => {}, defineTests, {
-  names: fiveHostNames.slice(0, 4),
-  equip: () => distributionOnly,
-});
+if (needs('etcd 3.6.18', 'etcd 3.7.5'))
+  await hostSuite(uninstallEtcdAndTools, defineTests, {
+    names: fiveHostNames.slice(0, 4),
+    equip: () => distributionOnly,
+  });
 
 function defineTests(lab: Lab): void {
   const [first, , , spare] = lab.hosts as [LabHost, LabHost, LabHost, LabHost];
@@ -39,28 +43,37 @@ function defineTests(lab: Lab): void {
   };
   const withPackage = '--package etcd-agent_*.deb';
 
-  test('the README setup section has code blocks that build the packages, print the topology and create the cluster', () => {
-    expect(blocks).toHaveLength(3);
+  const [install, template, apply] = (blocks[1] ?? '').trimEnd().split('\n');
+  const edit = (script: string) => first.must('sed', '-i', script, '/root/cluster.yaml');
+  const members = async () => {
+    const { code, stdout } = await first.run('coordinator', 'status', '-o', 'json');
+    expect(code, stdout).toBe(0);
+    const status = JSON.parse(stdout) as { members: { name: string; health: string; version: string }[] };
+    return status.members.map(({ name, health, version }) => `${name} ${health} ${version}`).sort();
+  };
+  let mirror: LabMirror;
+
+  beforeAll(async () => {
+    mirror = await startLabMirror(lab.hosts, ['3.6.18', '3.7.5']);
+    mirror.trustOn(first);
+    await prepareOperatorHost(lab, first);
+  });
+  afterAll(() => mirror?.stop());
+
+  test('the README builds the packages, and creates the cluster with three commands', () => {
+    expect(blocks).toHaveLength(2);
     expect(blocks[0]).toContain('npm run package');
-    expect(blocks[1]).toContain('coordinator template');
-    expect(blocks[2]).toContain('--converge');
+    expect(blocks[1]).toBe(`${install}\n${template}\n${apply}\n`);
   });
 
-  test('the hosts have no Node.js, no agent and no running etcd', async () => {
-    for (const host of lab.hosts) {
-      expect((await host.run('sh', '-c', 'command -v node etcd-agent coordinator')).stdout).toBe('');
-      expect((await host.run('systemctl', 'is-active', 'etcd')).stdout.trim()).toBe('inactive');
-    }
+  test('the hosts have no Node.js, no agent and no etcd', async () => {
+    const programs = 'for name in node etcd-agent coordinator etcd etcdctl; do command -v $name; done';
+    for (const host of lab.hosts) expect((await host.run('sh', '-c', programs)).stdout).toBe('');
   });
 
-  beforeAll(() => prepareOperatorHost(lab, first));
-
-  test('the second code block installs the coordinator and writes a topology', async () => {
-    await replayShellBlock(first, blocks[1]!);
-    // Generating 4096-bit RSA keys would take a minute here.
-    const edit = 's/key: { algo: rsa, size: 4096 }/key: { algo: ecdsa, size: 256 }/';
-    await first.must('sed', '-i', edit, '/root/cluster.yaml');
-    expect(await first.must('cat', '/root/cluster.yaml')).toContain('ecdsa, size: 256 }');
+  test('the first two commands install the coordinator and write a topology', async () => {
+    await replayShellBlock(first, mirror.adapt(`${install}\n${template}\n`));
+    expect(mirror.requests).toEqual([]);
   });
 
   test('apply --converge without --package refuses hosts that have no agent, before any CA is created', {
@@ -72,15 +85,58 @@ function defineTests(lab: Lab): void {
     expect((await first.run('test', '-e', '/var/lib/etcd-coordinator/ca')).code).toBe(1);
   });
 
-  test('the third code block creates a healthy cluster', async () => {
-    const shown = await replayShellBlock(first, blocks[2]!);
-    for (const { address } of lab.hosts.slice(0, 3))
-      expect(shown).toContain(`https://${address}:2379 is healthy`);
-    const { stdout } = await first.run('coordinator', 'status', '-o', 'json');
-    const { members } = JSON.parse(stdout) as { members: { name: string; health: string }[] };
-    expect(members.map(({ name, health }) => `${name} ${health}`).sort()).toEqual(
-      hostNames.map((name) => `${name} healthy`),
+  test('an unknown etcd version changes neither the state directory nor a host', async () => {
+    await edit('s/version: 3.6.18/version: 3.6.81/');
+    const { code, stderr } = await converge(withPackage);
+    await edit('s/version: 3.6.81/version: 3.6.18/');
+    expect(code, stderr).toBe(1);
+    expect(stderr).toContain('from: file');
+    for (const host of lab.hosts)
+      expect((await host.run('sh', '-c', 'ls /var/lib/etcd-coordinator; command -v etcd-agent')).stdout).toBe(
+        '',
+      );
+  });
+
+  test('the third command downloads etcd once and creates a healthy cluster', async () => {
+    await replayShellBlock(first, apply!);
+    expect(await members()).toEqual(hostNames.map((name) => `${name} healthy 3.6.18`));
+    expect(mirror.requests.slice(1)).toEqual([
+      '/v3.6.18/SHA256SUMS',
+      '/v3.6.18/etcd-v3.6.18-linux-amd64.tar.gz',
+    ]);
+    expect(await first.sh('ls /tmp')).not.toContain('etcd-release');
+    await replayShellBlock(first, 'eval "$(coordinator env)"; etcdctl put /kept value');
+  });
+
+  test('changing the version upgrades etcd', async () => {
+    await edit('s/version: 3.6.18/version: 3.7.5/');
+    expect(await converged('')).toEqual([true, 'apply', 'upgrade']);
+    expect(await members()).toEqual(hostNames.map((name) => `${name} healthy 3.7.5`));
+    expect(mirror.requests.slice(3)).toEqual([
+      '/v3.7.5/SHA256SUMS',
+      '/v3.7.5/etcd-v3.7.5-linux-amd64.tar.gz',
+    ]);
+    const shown = await replayShellBlock(
+      first,
+      'eval "$(coordinator env)"; etcdctl get /kept; etcdctl version',
     );
+    expect(shown).toMatch(/value\s+etcdctl version: 3\.7\.5/);
+  });
+
+  test('after a state import, an unchanged apply and a restore download nothing', {
+    tags: 'extended',
+  }, async () => {
+    await replayShellBlock(
+      first,
+      `echo 'a long enough passphrase' > passphrase
+       coordinator state export state.enc --passphrase-file passphrase
+       mv /var/lib/etcd-coordinator lost-state
+       coordinator state import state.enc --passphrase-file passphrase
+       coordinator snapshot save now.db
+       coordinator restore now.db --yes --confirm etcd-cluster`,
+    );
+    expect(await converged('')).toEqual([false]);
+    expect(mirror.requests).toHaveLength(5);
   });
 
   test('a second apply --converge changes nothing, and one with a mistyped state directory is refused', {
@@ -94,17 +150,15 @@ function defineTests(lab: Lab): void {
 
   test('after the topology is edited, one apply --converge adds a node and changes an etcd setting', async () => {
     const node = `s/^nodes:$/nodes:\\n  - { name: ${spare.name}, address: ${spare.address} }/`;
-    await first.must(
-      'sed',
-      '-i',
-      `${node}; s/# snapshotCount: .*/snapshotCount: 5000/`,
-      '/root/cluster.yaml',
-    );
+    await edit(`${node}; s/^etcd:$/etcd:\\n  snapshotCount: 5000/`);
+    // An import also leaves the state without the archive.
+    await first.sh('rm -rf /var/lib/etcd-coordinator/etcd');
     expect(await converged(withPackage)).toEqual([true, 'apply', 'add-nodes', 'install', 'bootstrap']);
     for (const host of lab.hosts)
       expect(await host.must('cat', '/etc/etcd/etcd.conf')).toMatch(/^ETCD_SNAPSHOT_COUNT="?5000/m);
     expect(await first.must('coordinator', 'health')).toContain(`https://${spare.address}:2379 is healthy`);
     expect(await converged('')).toEqual([false]);
+    expect(mirror.requests.slice(5)).toEqual(['/v3.7.5/etcd-v3.7.5-linux-amd64.tar.gz']);
   });
 
   test('the removal commands in docs/guides/uninstall.md leave no files and no etcd process on a host', {

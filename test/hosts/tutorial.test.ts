@@ -9,7 +9,6 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { Bucket } from '@etcd-agent/offsite';
 import { afterAll, expect, test } from 'vitest';
-import { etcdArchive } from '../support/etcd-archive.js';
 import { listenOnFreePort } from '../support/s3-fault-proxy.js';
 import { startS3Server } from '../support/s3-server.js';
 import { readTutorial } from '../support/tutorial.js';
@@ -21,6 +20,7 @@ import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { runDir } from './lab/paths.js';
 import { relayIntoLab } from './lab/relay.js';
+import { type LabMirror, startLabMirror } from './lab/release-mirror.js';
 import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
 import { simulateTotalLoss } from './lab/total-loss.js';
 
@@ -33,13 +33,14 @@ function defineTests(lab: Lab): void {
   const guide = readTutorial('../guides/lost-cluster.md', {})[0]!;
   const cleanups: (() => unknown)[] = [];
   let bucket: Bucket;
+  let mirror: LabMirror;
   let application: ClientApplication;
   let lostKeys: string[];
   afterAll(async () => {
     for (const cleanup of cleanups.reverse()) await cleanup();
   });
 
-  test('the production tutorial creates a cluster with backups and alerts, and enables repairs last', async () => {
+  test('the production tutorial creates a cluster and adds backups and alerts', async () => {
     const s3 = await startS3Server();
     cleanups.push(() => s3.stop());
     bucket = new Bucket({ ...(await s3.createBucket()), prefix: 'etcd' }, s3.credentials.full);
@@ -58,33 +59,26 @@ function defineTests(lab: Lab): void {
       cleanups.push(relay.stop);
       return `http://${relay.address}`;
     };
+    mirror = await startLabMirror(lab.hosts, ['3.6.18']);
+    cleanups.push(mirror.stop);
+    mirror.trustOn(first);
     await prepareOperatorHost(lab, first);
     const blocks = readTutorial('production.md', {
       ACCESS_KEY: s3.credentials.full.accessKeyId,
       SECRET_KEY: s3.credentials.full.secretAccessKey,
       WEBHOOK_URL: await urlInLab(receiver.port),
-      CHECKSUM: etcdArchive(first.path('/root'), '3.6.18').sha256,
       'https://s3.eu-central-1.amazonaws.com': await urlInLab(Number(new URL(s3.endpoint).port)),
       'example-etcd-backups': bucket.destination.bucket,
     });
-    const watchOnly = async () =>
-      /to enable healing/.test(await replayShellBlock(first, 'coordinator explain etcd1'));
 
     for (const block of blocks) {
-      if (block.language === 'yaml') {
-        first.write('/root/cluster.yaml', block.text);
-        continue;
-      }
-      if (block === blocks.at(-1)) {
-        expect(await watchOnly()).toBe(true);
-        copyFileSync(first.path('/root/recovery.txt'), recoveryFile);
-        await first.must('rm', '/root/recovery.txt');
-      }
-      const output = await replayShellBlock(first, block.text);
+      const output = await replayShellBlock(first, mirror.adapt(block.text));
       for (const line of block.prints) expect(output).toContain(line);
+      if (!block.text.includes('backup verify')) continue;
+      copyFileSync(first.path('/root/recovery.txt'), recoveryFile);
+      await first.must('rm', '/root/recovery.txt');
     }
 
-    expect(await watchOnly()).toBe(false);
     expect(await replayShellBlock(first, 'eval "$(coordinator env)"; etcdctl member list')).toContain(
       'started, etcd2',
     );
@@ -102,24 +96,26 @@ function defineTests(lab: Lab): void {
     cpSync(first.path('/var/lib/etcd-coordinator'), lab.stateDir, { recursive: true });
     application = new ClientApplication(lab);
     cleanups.push(() => application.close());
-    const archive = '/root/etcd-v3.6.18-linux-amd64.tar.gz';
     const webhookUrl = '/etc/etcd-coordinator/webhook-url';
     const keptFiles = {
       '/root/recovery.txt': readFileSync(recoveryFile),
       '/root/s3.ini': readFileSync(first.path('/etc/etcd-coordinator/s3-credentials')),
-      [archive]: readFileSync(first.path(archive)),
       [webhookUrl]: readFileSync(first.path(webhookUrl)),
     };
     const durableKeys = await simulateTotalLoss(lab.hosts, bucket, application);
     await lab.onAll((host) => host.reinstall());
     await lab.onAll((host) => host.boot());
     await prepareOperatorHost(lab, first);
+    mirror.trustOn(first);
     await first.sh('dpkg -i /root/etcd-coordinator_*.deb; mkdir -p /etc/etcd-coordinator');
     for (const [path, bytes] of Object.entries(keptFiles))
       writeFileSync(first.path(path), bytes, { mode: 0o600 });
 
-    const output = await replayShellBlock(first, guide.text, 0, { answer: 'prod' });
+    const output = await replayShellBlock(first, guide.text, 0, { answer: 'etcd-cluster' });
 
+    // The second download is verified with the digest in the backup.
+    const archive = '/v3.6.18/etcd-v3.6.18-linux-amd64.tar.gz';
+    expect(mirror.requests).toEqual(['/v3.6.18/SHA256SUMS', archive, archive]);
     expect(output.match(/Type the name/g)).toHaveLength(1);
     expect(output).toMatch(/Recovery point: revision \d+.*\s+from s3:\S+ and the archived log/);
     lostKeys = await application.missingOn(first);

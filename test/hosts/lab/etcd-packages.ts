@@ -78,3 +78,8 @@ export function uninstallEtcd(host: LabHost): void {
   }
   rmSync(host.path('/var/lib/etcd'), { recursive: true, force: true });
 }
+
+export function uninstallEtcdAndTools(host: LabHost): void {
+  uninstallEtcd(host);
+  execFileSync('chroot', [host.path('/'), 'dpkg', '--purge', 'etcd-client'], { stdio: 'pipe' });
+}

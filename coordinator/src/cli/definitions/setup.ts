@@ -44,9 +44,22 @@ export function sshOptions(
 export const setupCommands = {
   template: defineCommand({
     group: 'Set up',
-    summary: 'print a commented topology file to start from',
-    options: { schema: flagOption('--schema', 'print the JSON schema instead, for use in editors') },
-    examples: ['template > cluster.yaml', 'template --schema > cluster.schema.json'],
+    summary: 'print a topology file for a new cluster',
+    options: {
+      addresses: positionalArgument('[addresses...]'),
+      application: stringOption(
+        '--for <application>',
+        'use the settings that this application needs',
+      ).choices(['patroni', 'kubernetes']),
+      schema: flagOption('--schema', 'print the JSON schema instead, for use in editors'),
+    },
+    details: `
+Each address is an IP address, a DNS name or NAME=ADDRESS. No host is contacted. Without addresses, the command prints
+an annotated example to edit.`,
+    examples: [
+      'template 10.0.0.1 10.0.0.2 10.0.0.3 --for patroni > cluster.yaml',
+      'template --schema > cluster.schema.json',
+    ],
     ignoresStateFlag: true,
     skipsStateBackup: true,
   }),
@@ -100,7 +113,10 @@ To install without ssh, copy the package to each host and run as root:
     options: {
       nodes: positionalArgument('[nodes...]'),
       dryRun: dryRunFlag('print the plan for each host without making changes'),
-      file: stringOption('--file <file>', 'file referenced by etcd.install; needed after a state import'),
+      file: stringOption(
+        '--file <file>',
+        'a copy of the archive that etcd.install names, which a state import lacks',
+      ),
     },
     examples: ['etcd install --dry-run', 'etcd install etcd2'],
   }),

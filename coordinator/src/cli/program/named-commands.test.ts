@@ -133,7 +133,7 @@ function withoutState(text: string): string[] {
 
 it('every suggested command in the source code is built with the helper that adds --state', () => {
   const printing = files(join(root, 'coordinator/src'), /(?<!\.test)\.ts$/).filter(
-    (path) => !/src\/(cli\/(program|definitions)|base\/advice)\/|topology\/template\.ts$/.test(path),
+    (path) => !/src\/(cli\/(program|definitions)|base\/advice)\/|topology\/(short-)?template\.ts$/.test(path),
   );
   const wrong = printing.flatMap((path) =>
     withoutState(readFileSync(path, 'utf8')).map((line) => `${relative(root, path)}: ${line.trim()}`),

@@ -7,7 +7,7 @@ const columns = 80;
 
 const commonCommands = {
   playground: 'try a real cluster on this machine: playground up',
-  template: 'print a cluster.yaml to edit',
+  template: 'print a cluster.yaml for your hosts',
   apply: 'create or change a cluster: apply -f cluster.yaml --converge',
   status: 'show cluster health and what needs attention',
   explain: "explain a node's state and suggest next steps",

@@ -1,28 +1,52 @@
-/** `coordinator template`: prints a commented topology file or its JSON schema. */
+/** `coordinator template`: prints a topology for the given addresses, the annotated example or the JSON schema. */
 
 import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
+import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
+import { parseTopology } from '../../../store/topology/read.js';
+import { topologyJsonSchema } from '../../../store/topology/schema/schema.js';
+import { shortTemplate } from '../../../store/topology/short-template.js';
 import { topologyTemplate } from '../../../store/topology/template.js';
+import { parseTemplateNodes } from '../../../store/topology/template-nodes.js';
 import type { CliOptions } from '../../definitions/index.js';
 
 export async function templateHandler(
   _context: CommandContext,
-  options: CliOptions<'template'>,
+  { addresses, application, schema }: CliOptions<'template'>,
 ): Promise<CommandView> {
-  if (!options.schema) {
-    return {
-      document: { kind: 'TopologyTemplate', text: topologyTemplate },
-      table: topologyTemplate.trimEnd(),
-      notes: [
-        nextStep(
-          `save the output as cluster.yaml, edit it, then ${coordinator()} apply -f cluster.yaml --converge --package FILE`,
-        ),
-      ],
-    };
+  if (application !== undefined && addresses.length === 0)
+    throw new Failure({
+      exit: 'usage',
+      what: '--for requires the addresses of the hosts',
+      next: `${coordinator()} template ADDRESS ADDRESS ADDRESS --for ${application} > cluster.yaml`,
+    });
+  if (schema && addresses.length > 0)
+    throw new Failure({
+      exit: 'usage',
+      what: '--schema takes no addresses',
+      next: `${coordinator()} template --schema`,
+    });
+  if (schema) {
+    const document = { kind: 'TopologySchema', schema: topologyJsonSchema() };
+    return { document, table: JSON.stringify(document.schema, null, 2) };
   }
-  const { topologyJsonSchema } = await import('../../../store/topology/schema/schema.js');
-  const schema = topologyJsonSchema();
-  return { document: { kind: 'TopologySchema', schema }, table: JSON.stringify(schema, null, 2) };
+  if (addresses.length === 0) return templateView(topologyTemplate, 'edit it, then', []);
+  const text = shortTemplate(parseTemplateNodes(addresses), application);
+  const { warnings } = parseTopology(text, 'the generated topology', () => '');
+  return templateView(
+    text,
+    'then',
+    warnings.map(({ path, message }) => `warning: ${path}: ${message}`),
+  );
+}
+
+function templateView(text: string, then: string, warnings: readonly string[]): CommandView {
+  const apply = `${coordinator()} apply -f cluster.yaml --converge --package FILE`;
+  return {
+    document: { kind: 'TopologyTemplate', text },
+    table: text.trimEnd(),
+    notes: [...warnings, nextStep(`save the output as cluster.yaml, ${then} ${apply}`)],
+  };
 }
