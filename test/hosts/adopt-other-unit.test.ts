@@ -2,9 +2,11 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { pollUntilMatches } from './lab/commands.js';
 import type { LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
+import { pasteOnCoordinatorHost } from './lab/operator-shell.js';
 import { runDir } from './lab/paths.js';
 import { adoptOptions, inspectAndInit, installAgents, withoutAgent } from './layouts/agents.js';
 import { hostConfigFootprint } from './layouts/footprint.js';
@@ -20,6 +22,7 @@ function adoptOtherUnit(lab: Lab): void {
   let cluster: UnmanagedCluster;
   let writer: WriterProcess;
   let original: string[];
+  let finishMessage: string;
   afterAll(() => writer?.close());
 
   async function coordinator(code: number, ...args: string[]) {
@@ -108,7 +111,7 @@ function adoptOtherUnit(lab: Lab): void {
   });
 
   test('after the adoption is finished, the old unit is masked', async () => {
-    await coordinator(0, 'adopt', 'finish', '--yes');
+    finishMessage = (await coordinator(0, 'adopt', 'finish', '--yes')).stderr;
     for (const verb of ['enable', 'restart'])
       expect((await first.run('systemctl', verb, 'etcd3')).stderr).toContain('masked');
     expect(await first.must('ps', '-C', 'etcd', '-o', 'user=')).toBe('etcd');
@@ -121,5 +124,14 @@ function adoptOtherUnit(lab: Lab): void {
     await coordinator(0, 'member', 'replace', 'etcd2', '--yes');
     expect(await second.must('readlink', '/var/lib/etcd/member/wal')).toMatch(/^\/mnt\/wal\/etcd-wal-/);
     await writer.verify();
+  });
+
+  test('the last line of the adoption schedules snapshots when it is pasted', async () => {
+    const command = finishMessage.trimEnd().split('\n').at(-1)!;
+    const { code, stderr } = await pasteOnCoordinatorHost(lab, `${command} --yes`);
+    expect(code, `${command}\n${stderr}`).toBe(0);
+    expect(readFileSync(join(runDir, 'cluster.adopted.yaml'), 'utf8')).toContain('snapshots:');
+    const listed = async () => (await lab.coordinator(['snapshot', 'list', '-o', 'json'])).stdout;
+    await pollUntilMatches(/\.snapshot\.db/, listed);
   });
 }

@@ -21,6 +21,7 @@ import { undoAdoptionChange } from '../../../operations/adopt/take/undo-change.j
 import { declinedFailure, formatNumberedSteps, runChange } from '../../../operations/runner/run-change.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { foreignConnectionFromFlags } from './foreign-connection.js';
+import { snapshotOffer } from './snapshot-offer.js';
 
 export async function adoptTakeHandler(
   context: CommandContext,
@@ -125,7 +126,10 @@ export async function adoptFinishHandler(
   return {
     document,
     table: `the adoption is finished${directories === '' ? '' : `; the previous files are in ${directories} on each host`}`,
-    notes: [nextStep(`${coordinator()} status   # lists what is left to harden`)],
+    notes: [
+      nextStep(`${coordinator()} status   # lists what is left to harden`),
+      ...(await snapshotOffer(outcome.observed.cluster)),
+    ],
   };
 }
 
