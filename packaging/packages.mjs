@@ -37,6 +37,7 @@ const agent = {
     { from: 'packaging/etcd-agent/sysusers.conf', path: '/usr/lib/sysusers.d/etcd-agent.conf' },
     { from: 'packaging/etcd-agent/tmpfiles.conf', path: '/usr/lib/tmpfiles.d/etcd-agent.conf' },
     { from: 'packaging/etcd-agent/agent.yaml', path: '/etc/etcd-agent/agent.yaml', configuration: true },
+    { from: 'packaging/etcd-agent/profile.sh', path: '/etc/profile.d/etcd-agent.sh', configuration: true },
   ],
   // An agent is mostly idle, so the optimizing compiler, a growing heap and V8's helper threads cost more than they save.
   // Maglev stays enabled, because the WAL scan needs it, but compiles only code that is as busy as that scan.

@@ -5,7 +5,7 @@
 
 /** Lazily loads the commands that need only the state directory. */
 export const loadOfflineCommands = async () => ({
-  ...(await import('./cli/commands/setup/env.js')),
+  ...(await import('./cli/offline/env-command.js')),
   ...(await import('./cli/commands/setup/init.js')),
   ...(await import('./cli/commands/setup/token.js')),
 });

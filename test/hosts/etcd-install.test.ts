@@ -1,6 +1,7 @@
 /**
  * Installs etcd on hosts that have none, from Debian's package and from an uploaded archive, with a power cut during
- * each. The three hosts then form a cluster, each with a different existing unit. The tests run in order.
+ * each. The three hosts then form a cluster, each with a different existing unit, on which the printed etcdctl commands
+ * must work. The tests run in order.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,10 +20,12 @@ import {
   waitForAgentPort,
   waitUntilHealthy,
 } from './lab/operator.js';
+import { pasteOnCoordinatorHost, pasteOnNode } from './lab/operator-shell.js';
 import { checkoutDir, hostNames, runDir } from './lab/paths.js';
 import { mainPid, probeEquals, unitProperty } from './lab/services.js';
 
 const agentUnit = readFileSync(join(checkoutDir, 'agent', 'systemd', 'etcd-agent.service'), 'utf8');
+const profile = readFileSync(join(checkoutDir, 'packaging', 'etcd-agent', 'profile.sh'), 'utf8');
 const centosUnit = readFileSync(join(import.meta.dirname, 'testdata', 'centos7-etcd.service'), 'utf8');
 /** A handwritten unit for an older installation. Each of its settings would prevent the managed etcd from starting. */
 const oldUnit = `[Service]
@@ -49,6 +52,7 @@ await hostSuite(
     uninstallEtcd(host);
     host.write('/etc/apt/sources.list', '');
     host.write('/etc/systemd/system/etcd-agent.service', agentUnit);
+    host.write('/etc/profile.d/etcd-agent.sh', profile);
     // A persistent journal shows what ran before a power cut.
     mkdirSync(host.path('/var/log/journal'), { recursive: true });
     if (host.name === 'etcd0') {
@@ -68,6 +72,7 @@ function defineTests(lab: Lab): void {
   const etcd1 = lab.host('etcd1');
   const etcd2 = lab.host('etcd2');
   let archive: EtcdArchive;
+  let lastStep: string;
 
   test('agents start on hosts without an etcd binary or an etcd user', async () => {
     await initCoordinator(lab);
@@ -192,6 +197,7 @@ function defineTests(lab: Lab): void {
       const { code, stderr } = await lab.coordinator(['bootstrap', '--yes']);
       expect(stderr).toContain('Install etcd on etcd0');
       expect(code, stderr).toBe(0);
+      lastStep = /eval "\$\(coordinator .*/.exec(stderr)![0];
       await waitUntilHealthy(lab);
     });
 
@@ -214,6 +220,48 @@ function defineTests(lab: Lab): void {
       await etcd1.shutDown();
       await etcd1.boot();
       await waitUntilHealthy(lab);
+    });
+  });
+
+  describe('the printed etcdctl commands', () => {
+    const env = 'eval "$(coordinator env)"';
+    const versions = 'etcdctl version; etcdutl version';
+    const bothAre = (version: string) =>
+      new RegExp(`^etcdctl version: ${version}$.*^etcdutl version: ${version}$`, 'ms');
+
+    test("the bootstrap's last step works on a host without etcd", async () => {
+      const output = await pasteOnCoordinatorHost(lab, lastStep);
+      expect(output).toMatchObject({ code: 0, stderr: '', stdout: expect.stringContaining(etcd2.address) });
+    });
+
+    test("on a node, they use the cluster's version without the stored archive, and the package's etcdctl stays", async () => {
+      for (const host of [etcd0, etcd1]) {
+        const output = await pasteOnNode(lab, host, `${env}; etcdctl version; etcdctl member list`);
+        expect(output).toMatchObject({ code: 0, stderr: '', stdout: expect.stringContaining(etcd2.address) });
+        expect(output.stdout).toContain('etcdctl version: 3.5.30');
+      }
+      expect(await etcd0.must('bash', '-lc', 'etcdctl version')).toContain('3.4.23');
+      expect(await etcd0.must('dpkg', '--verify', 'etcd-client')).not.toContain('/usr/bin');
+    });
+
+    test("without a coordinator, the step of etcd-agent status repairs a peer URL, also with sudo's secure_path", async () => {
+      etcd2.write('/etc/sudoers.d/secure-path', 'Defaults secure_path=/sbin:/bin:/usr/sbin:/usr/bin\n');
+      const { etcdctl, spec } = JSON.parse(await etcd2.must('etcd-agent', 'status', '-o', 'json'));
+      await etcd2.sh(
+        `${etcdctl.prefix} member update ${spec.memberId} --peer-urls https://${etcd2.address}:2381`,
+      );
+      const status = await etcd2.must('sudo', 'etcd-agent', 'status');
+      await etcd2.sh(/sudo sh .* member update .*/.exec(status)![0]);
+      expect(await etcd2.sh(`${etcdctl.prefix} member list`)).toContain(`https://${etcd2.address}:2380`);
+      await waitUntilHealthy(lab);
+    });
+
+    test("after an upgrade, the coordinator's host and a node's login shell have the new version", async () => {
+      const { file, sha256 } = etcdArchive(runDir, '3.5.37');
+      await setEtcdSource(lab, `{ from: file, file: "${file}", sha256: "${sha256}" }`);
+      await lab.expect(0, 'upgrade', '--yes', '--snapshot', join(runDir, 'before-upgrade.db'));
+      expect((await pasteOnCoordinatorHost(lab, `${env}; ${versions}`)).stdout).toMatch(bothAre('3.5.37'));
+      expect(await etcd2.must('sudo', '-i', 'sh', '-c', versions)).toMatch(bothAre('3.5.37'));
     });
   });
 }

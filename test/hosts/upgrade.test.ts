@@ -78,6 +78,10 @@ function defineTests(lab: Lab): void {
     expect(rerun.code, rerun.stderr).toBe(0);
     const { members } = await status();
     expect(members.map(({ version }) => version)).toEqual(['3.5.37', '3.5.37', '3.5.37']);
+    // The agent's package extends the PATH, but does not hide the distribution's etcdctl.
+    expect(await first.must('bash', '-lc', 'etcdctl version; etcdutl version')).toMatch(
+      /3\.4\.23.*3\.5\.37/s,
+    );
     await reboot(second);
     await waitForHealthyCluster(lab);
     for (const host of lab.hosts) expect(await application!.missingOn(host), host.name).toEqual([]);

@@ -136,6 +136,17 @@ test('under sudo, the etcdctl command reads the password in the privileged shell
   ]);
 });
 
+test("a membership command uses this host's etcdctl if there is one, because the coordinator may be elsewhere", () => {
+  const reason = 'to remove it: eval "$(coordinator env)"; etcdctl member remove 1a';
+  const activity = { ...healthy.activity!, waiting: [{ rule: 'rejoinRemoved', reason }] };
+  const table = statusTable(documentOf({ activity }));
+  expect(table).toMatch(/to remove it: ETCDCTL_ENDPOINTS=.* \/usr\/bin\/etcdctl member remove 1a/);
+  expect(table).not.toContain('coordinator env');
+  expect(statusTable(documentOf({ activity, etcdctl: { ...etcdctl, program: undefined } }))).toContain(
+    reason,
+  );
+});
+
 test('the cause leads, with the words and the action of the shared catalog', () => {
   const facts = {
     ...reporting({ rule: 'startEtcd', cause: 'masked' }),

@@ -2,8 +2,8 @@
 import { classifyExpiry } from '@etcd-agent/pki';
 import { certificateUse } from '@etcd-agent/protocol';
 import { type CertificateExpiry, diagnoseHost } from './diagnose-host.js';
-import { etcdctlCommand } from './etcdctl-command.js';
-import type { StatusFacts } from './facts.js';
+import { etcdctlPrefix } from './etcdctl-command.js';
+import type { EtcdctlFacts, MemberProbe, StatusFacts } from './facts.js';
 import { clusterHealth, type MemberHealth, memberHealth } from './health.js';
 
 export type StatusDocument = ReturnType<typeof statusDocument>;
@@ -48,12 +48,14 @@ export function statusDocument(facts: StatusFacts) {
       ...facts.configProblems.map((problem) => `the agent cannot start: ${problem}`),
       ...facts.stateProblems.map(({ what }) => what),
     ],
-    etcdctl:
-      etcdctl === undefined || cluster === null
-        ? null
-        : { command: etcdctlCommand(etcdctl, probes), installed: etcdctl.program !== undefined },
+    etcdctl: etcdctl === undefined || cluster === null ? null : describeEtcdctl(etcdctl, probes),
     next: diagnosis.filter(({ action }) => action.kind !== 'none').map(({ action }) => action.text),
   };
+}
+
+function describeEtcdctl(facts: EtcdctlFacts, probes: readonly MemberProbe[]) {
+  const prefix = etcdctlPrefix(facts, probes);
+  return { command: `${prefix} endpoint status -w table`, prefix, installed: facts.program !== undefined };
 }
 
 /** On a clone, the member's endpoint leads to the original host. */

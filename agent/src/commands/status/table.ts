@@ -2,6 +2,7 @@
 import { problemLines } from '@etcd-agent/protocol';
 import { retirementText } from '../../host/state/retirement.js';
 import type { StatusDocument } from './document.js';
+import { withLocalEtcdctl } from './etcdctl-command.js';
 import type { ClusterHealth, MemberHealth } from './health.js';
 
 const labelWidth = 12;
@@ -45,7 +46,8 @@ export function statusTable(document: StatusDocument): string {
   const table = rows.flatMap(([label, lines]) =>
     lines.map((line, at) => `${(at === 0 ? label : '').padEnd(labelWidth)} ${line}\n`),
   );
-  return [...problems, ...table].join('');
+  const text = [...problems, ...table].join('');
+  return document.etcdctl?.installed ? withLocalEtcdctl(text, document.etcdctl.prefix) : text;
 }
 
 function serviceLines({ service: { kind, pid, detail }, unverifiedStart }: StatusDocument): string[] {

@@ -135,7 +135,7 @@ export const refusalAdvice = {
   memberUnhealthy: ({ node }: AdviceContext) => ({ next: `${coordinator()} explain ${node}` }),
   accessDenied: () => ({
     cause: "etcd authentication is enabled, and the user in the operator's certificate lacks permission",
-    next: `as the etcd root user: eval "$(${coordinator()} env)"; etcdctl user grant-role USER root`,
+    next: `eval "$(${coordinator()} env)"; ETCDCTL_USER=root etcdctl user grant-role USER root   # asks for root's password`,
   }),
   sourcesDiffer: () => ({ next: 'list the members of only one cluster in --endpoints' }),
   snapshotOverQuota: ({ bytes }: { bytes: number }) => ({

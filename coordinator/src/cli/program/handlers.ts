@@ -26,7 +26,7 @@ export const commandHandlers: {
     converge
       ? (await import('../commands/change/converge.js')).convergeHandler
       : (await import('../commands/change/apply.js')).applyHandler,
-  env: async () => (await import('../commands/setup/env.js')).envHandler,
+  env: async () => (await import('../offline/env-command.js')).envHandler,
   status: async ({ watch }) =>
     watch
       ? (await import('../commands/inspect/status-watch.js')).watchStatusHandler

@@ -298,7 +298,7 @@ export function guardFailureCause(failed: readonly GuardResult[]): WaitCause {
 /** Describes a member that can never start, usually because of a typo in `etcdctl member add`. */
 export function describeStray({ id, node, started, peerURLs }: ClusterMember): string | undefined {
   if (node !== '' || started) return undefined;
-  return `${id} has the peer URL ${peerURLs.join()}, which belongs to no node; to remove it: etcdctl member remove ${id}`;
+  return `${id} has the peer URL ${peerURLs.join()}, which belongs to no node; to remove it: eval "$(coordinator env)"; etcdctl member remove ${id}`;
 }
 
 function inFlight(joining: readonly ClusterMember[]): GuardResult {

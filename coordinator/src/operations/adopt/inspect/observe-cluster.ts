@@ -1,4 +1,5 @@
 /** Observes a cluster as an ordinary client: the given endpoints first, then the URLs in the member list. */
+
 import {
   type Alarm,
   EtcdError,
@@ -11,6 +12,7 @@ import {
 } from '@etcd-agent/etcd';
 import { splitCertificates } from '@etcd-agent/pki';
 import { probeAnonymousTls } from '@etcd-agent/platform';
+import { unmanagedEtcdctlCommand } from '../../../base/advice/adoption/unmanaged-etcdctl.js';
 import { expiredWithoutStateAdvice, refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure, type Remedy } from '../../../base/failure.js';
 import { httpGetForeignEndpoint, openForeignClient, readV2Store } from '../connect/client.js';
@@ -27,7 +29,7 @@ export async function observeCluster(
   const observe = (urls: readonly string[]) =>
     Promise.all(urls.map((url) => observeEndpoint(url, connection, timeoutMs)));
   const given = await observe(connection.endpoints);
-  const { clusterId, members } = chooseCluster(given);
+  const { clusterId, members } = chooseCluster(given, connection);
 
   // An advertised loopback URL means this host, which is the member's host only if the whole cluster is local.
   const isLocal =
@@ -120,7 +122,10 @@ async function findStackedMembers(
 }
 
 /** Chooses the cluster that most endpoints belong to; in a tie, the first. Prefers a healthy member's list. */
-function chooseCluster(given: readonly EndpointFacts[]): Pick<ClusterFacts, 'clusterId' | 'members'> {
+function chooseCluster(
+  given: readonly EndpointFacts[],
+  connection: ForeignConnection,
+): Pick<ClusterFacts, 'clusterId' | 'members'> {
   const where = given.flatMap(({ url, error }) => (error === null ? [] : `${url}: ${error.reason}`));
   if (given.some(({ error }) => error !== null && isBadLogin(error)))
     throw new Failure({
@@ -161,7 +166,7 @@ function chooseCluster(given: readonly EndpointFacts[]): Pick<ClusterFacts, 'clu
     where,
     cause:
       'etcd is down, the URL is not the client URL of a voter, or the port requires TLS or a client certificate',
-    next: `check the same options with: etcdctl member list\n${expiredWithoutStateAdvice}`,
+    next: `check the same options with: ${unmanagedEtcdctlCommand(connection, 'member list')}\n${expiredWithoutStateAdvice}`,
   });
 }
 

@@ -100,7 +100,7 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
 
   plan({ source, target, changes, restore, withoutCertificate }: ObservedMigration): RestorePlan {
     if (!this.request.dryRun) requireWritesStopped(changes);
-    requireNoAuthLockout(restore.auth.snapshot, restore.etcd.version, withoutCertificate);
+    requireNoAuthLockout(restore.auth.snapshot, restore.etcd.version, withoutCertificate, source);
     // Omit the restore's warning that the snapshot is from another cluster.
     const plan = this.taken!.change.plan({ ...restore, tested: { ...restore.tested, warnings: [] } });
     const { findings } = restore.tested.reviewed;

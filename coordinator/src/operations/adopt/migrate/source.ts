@@ -1,7 +1,9 @@
 /** Reads the source of a migration. Every request is a read, so the source's keys, users and members never change. */
+
 import { randomUUID } from 'node:crypto';
 import { EtcdError, type ForeignEtcdClient, type KeyRange, parseEtcdVersion } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
+import { unmanagedEtcdctlCommand } from '../../../base/advice/adoption/unmanaged-etcdctl.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
@@ -158,7 +160,7 @@ async function withSource<T>(
           : kind === 'tls'
             ? refusalAdvice.inspectTlsFails()
             : {
-                next: `check the source with etcdctl endpoint health, repair it or correct the connection options, then ${rerunAdvice}`,
+                next: `check the source: ${unmanagedEtcdctlCommand(source, 'endpoint health')}\nrepair it or correct the connection options, then ${rerunAdvice}`,
               }),
       },
       { cause: error },

@@ -2,6 +2,7 @@
  * Reaches the members the way applications do: at their original URLs, with the operator's original credentials. That
  * works for taken and untaken members alike.
  */
+
 import {
   compareKeyspaces,
   EtcdError,
@@ -11,6 +12,7 @@ import {
 } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { hashCheckDbBytesMax } from '@etcd-agent/protocol';
+import { unmanagedEtcdctlCommand } from '../../../base/advice/adoption/unmanaged-etcdctl.js';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import { Failure } from '../../../base/failure.js';
 import {
@@ -74,7 +76,7 @@ export class OriginalClusterAccess {
         exit: 'refused',
         what: 'cannot confirm that the members have the same data',
         where,
-        next: `compare the members with etcdctl endpoint hashkv --cluster, replace one that differs, then ${rerunAdvice}`,
+        next: `compare the members: ${unmanagedEtcdctlCommand(this.connection, 'endpoint hashkv --cluster')}\nreplace one that differs, then ${rerunAdvice}`,
       });
   }
 

@@ -37,7 +37,7 @@ it.each<[string, Partial<MigrationSourceFacts>, Partial<MigrationTargetFacts>]>(
 
 it.each([
   [['NOSPACE'], /=http:..10.0.0.5:2379; etcdctl compact --physical 9; etcdctl defrag --cluster && /],
-  [['NOSPACE', 'CORRUPT'], /^on the source, fix the cause/],
+  [['NOSPACE', 'CORRUPT'], /^fix the cause.* ETCDCTL_ENDPOINTS=\S+ etcdctl alarm disarm$/],
 ] as const)('a source with the alarms %j gets advice that works without the coordinator', (alarms, next) => {
   expect(() => requireMigratable({ ...source, alarms }, target, false)).toThrow(
     expect.objectContaining({ parts: expect.objectContaining({ next: expect.stringMatching(next) }) }),
@@ -65,7 +65,9 @@ it.each([
   'migrating a cluster with authentication enabled is refused if %s',
   (_situation, roles, text, withoutCertificate) => {
     const check = (enabled: boolean) => () =>
-      requireNoAuthLockout({ enabled, users: [{ name: 'root', roles }] }, version(text), withoutCertificate);
+      requireNoAuthLockout({ enabled, users: [{ name: 'root', roles }] }, version(text), withoutCertificate, {
+        endpoint: 'http://127.0.0.1:2379',
+      });
     expect(check(true)).toThrow(refused);
     expect(check(false)).not.toThrow();
   },

@@ -1,4 +1,5 @@
 /** Decides whether a source cluster can be migrated into this one, and lists what the migration does not carry over. */
+
 import {
   type AuthSettings,
   authFixedIn,
@@ -8,6 +9,7 @@ import {
   minorOf,
 } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
+import { unmanagedEtcdctlCommand } from '../../../../base/advice/adoption/unmanaged-etcdctl.js';
 import { unmanagedNoSpaceAdvice } from '../../../../base/advice/adoption/unmanaged-no-space.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { rerunAdvice } from '../../../../base/advice/retry.js';
@@ -28,6 +30,8 @@ export interface MigrationSourceFacts {
   readonly counts: readonly { readonly endpoint: string; readonly keys: number }[];
   readonly v2Keys: number | 'unknown';
 }
+
+type SourceAccess = Pick<MigrationSourceFacts, 'endpoint' | 'etcdctlVariables'>;
 
 export interface MigrationTargetFacts {
   readonly name: string;
@@ -63,7 +67,7 @@ export function requireMigratable(
             variables: source.etcdctlVariables,
             revision,
           })
-        : 'on the source, fix the cause of the alarm and run: etcdctl alarm disarm',
+        : `fix the cause of the alarm, then run: ${sourceCommand(source, 'alarm disarm')}`,
     });
   if (new Set(counts.map(({ keys }) => keys)).size > 1)
     problems.push({
@@ -113,13 +117,14 @@ export function requireNoAuthLockout(
   { enabled, users }: AuthSettings,
   version: EtcdVersion,
   withoutCertificate: readonly string[],
+  source: SourceAccess,
 ): void {
   if (!enabled) return;
   const refuse = (why: string, advice: Remedy) =>
     new Failure({ exit: 'refused', what: `the source has authentication enabled, but ${why}`, ...advice });
   if (!users.some(({ name, roles }) => name === 'root' && roles.includes('root')))
     throw refuse('no user root with the role root, which the operator and the agents need', {
-      next: 'on the source: etcdctl user grant-role root root',
+      next: sourceCommand(source, 'user grant-role root root'),
     });
   if (withoutCertificate.length > 0)
     throw refuse(
@@ -157,4 +162,8 @@ function targetNotEmptyAdvice(isDryRun = false): Remedy {
         : `if no application uses them, move them aside and replace them: ${rerunCommandWithFlag('--replace')}`,
     ].join('\n'),
   };
+}
+
+function sourceCommand({ endpoint, etcdctlVariables }: SourceAccess, args: string): string {
+  return unmanagedEtcdctlCommand({ endpoints: [endpoint], etcdctlVariables }, args);
 }

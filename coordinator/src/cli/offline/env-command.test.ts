@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { noProxyCommands } from './env.js';
+import { noProxyCommands } from './env-command.js';
 
 it.each([
   [{}, ',10.0.0.1'],

@@ -1,0 +1,92 @@
+/** Decides which etcdctl the operator's shell runs after `coordinator env`. Only that shell's PATH changes. */
+import { dirname, join, resolve } from 'node:path';
+import { type EtcdVersion, minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
+import { runVersionQuery, selinuxBinariesDirectory, sharedBinariesDirectory } from '@etcd-agent/platform';
+import { refusalAdvice } from '../../base/advice/refusals.js';
+import { shellQuote } from '../../base/advice/shell-quote.js';
+import { findOnPath, findUnpackedBinary, isExecutable } from '../../base/advice/user-shell.js';
+import { localLauncher } from '../../operations/install-etcd/local-launcher.js';
+import type { StateDir } from '../../store/state/state-dir.js';
+import { type ArchiveTools, findArchiveTools } from './archive-tools.js';
+
+export type EtcdctlSelection =
+  | {
+      readonly kind: 'found';
+      readonly program: string;
+      readonly version: EtcdVersion | undefined;
+      /** Extends the PATH, if that is needed. */
+      readonly commands: readonly string[];
+    }
+  | { readonly kind: 'missing'; readonly warning: string };
+
+export interface LocalEtcdctls {
+  readonly onPath: string | undefined;
+  readonly inCheckout: string | undefined;
+  /** The directories in which an agent keeps its active etcd, in order of precedence. */
+  readonly agentDirectories: readonly string[];
+}
+
+const versionMsMax = 2_000;
+
+/**
+ * An etcdctl on the PATH keeps precedence unless the cluster's archive has another minor version, because the commands
+ * and the files that etcdutl writes differ between versions.
+ * @param sha256 identifies the cluster's etcd archive, if it has one
+ */
+export async function selectEtcdctl(
+  state: StateDir,
+  sha256: string | undefined,
+  { onPath, inCheckout, agentDirectories }: LocalEtcdctls = localEtcdctls(),
+): Promise<EtcdctlSelection> {
+  const tools = sha256 === undefined ? undefined : await findArchiveTools(state, sha256, agentDirectories);
+  const ofArchive = tools?.kind === 'found' ? join(tools.directory, 'etcdctl') : undefined;
+  if (onPath === undefined) {
+    const ofAgent = agentDirectories.map((directory) => join(directory, 'etcdctl')).find(isExecutable);
+    const program = ofArchive ?? inCheckout ?? ofAgent;
+    if (program === undefined) return { kind: 'missing', warning: missingWarning(tools) };
+    return { kind: 'found', program, version: await versionOf(program), commands: [appendCommand(program)] };
+  }
+  const own = { kind: 'found', program: onPath, version: await versionOf(onPath) } as const;
+  if (ofArchive === undefined || ofArchive === onPath) return { ...own, commands: [] };
+  const version = await versionOf(ofArchive);
+  // The directory is appended in any case, because the PATH may lack etcdutl.
+  if (version === undefined || own.version === undefined || minorOf(version) === minorOf(own.version))
+    return { ...own, commands: [appendCommand(ofArchive)] };
+  const prepend = `export PATH=${shellQuote(dirname(ofArchive))}:"$PATH"`;
+  return { kind: 'found', program: ofArchive, version, commands: [prepend] };
+}
+
+function localEtcdctls(): LocalEtcdctls {
+  return {
+    onPath: findOnPath('etcdctl'),
+    inCheckout: findUnpackedBinary('etcdctl'),
+    agentDirectories: [selinuxBinariesDirectory, sharedBinariesDirectory].map((each) =>
+      join(each, 'current'),
+    ),
+  };
+}
+
+function appendCommand(program: string): string {
+  return `export PATH="$PATH":${shellQuote(dirname(program))}`;
+}
+
+async function versionOf(etcdctl: string): Promise<EtcdVersion | undefined> {
+  const { stdout } = await runVersionQuery(await localLauncher(), {
+    binary: resolve(etcdctl),
+    argument: 'version',
+    environment: { ETCDCTL_API: '3' },
+    timeoutMs: versionMsMax,
+  });
+  return parseEtcdVersion(/^etcdctl version: (\S+)/m.exec(stdout)?.[1] ?? '');
+}
+
+function missingWarning(tools: ArchiveTools | undefined): string {
+  const lost = tools?.kind === 'archiveMissing' ? refusalAdvice.etcdFileLost() : undefined;
+  const why = tools?.kind === 'unusable' ? tools.why : lost?.cause;
+  return [
+    `warning: this host has no etcdctl${why === undefined ? '' : `: ${why}`}`,
+    ...(lost === undefined ? [] : [`to store the archive again: ${lost.next}`]),
+    'to install it: apt-get install etcd-client, or copy etcdctl from https://github.com/etcd-io/etcd/releases into the PATH',
+    'to run it on a node instead, use the etcdctl command that etcd-agent status prints there',
+  ].join('\n');
+}
