@@ -12,11 +12,14 @@ import { loadOfflineCore } from '@etcd-agent/agent';
 import { elfArchitecture, elfHeadBytes } from '@etcd-agent/etcd';
 import { chownAndSyncTree, linuxFiles, sha256OfFile } from '@etcd-agent/platform';
 import { isExecutable } from '../../base/advice/user-shell.js';
+import { knownEtcdDigest } from '../../operations/install-etcd/etcd-source.js';
 import type { StateDir } from '../../store/state/state-dir.js';
+import { type InstallSource, isUploadedSource } from '../../store/topology/schema/install-settings.js';
 
 export type ArchiveTools =
   | { readonly kind: 'found'; readonly directory: string }
-  | { readonly kind: 'archiveMissing' }
+  | { readonly kind: 'noArchive' }
+  | { readonly kind: 'archiveMissing'; readonly sha256: string }
   | { readonly kind: 'unusable'; readonly why: string };
 
 const prefix = 'bin-';
@@ -26,6 +29,22 @@ const prefix = 'bin-';
  * @param agentDirectories the directories in which an agent on this host keeps its active etcd
  */
 export async function findArchiveTools(
+  state: StateDir,
+  source: InstallSource | undefined,
+  agentDirectories: readonly string[],
+): Promise<ArchiveTools> {
+  if (!isUploadedSource(source)) return { kind: 'noArchive' };
+  try {
+    const sha256 = await knownEtcdDigest(state, source, [{ node: 'localhost', architecture: process.arch }]);
+    if (sha256 === undefined)
+      return { kind: 'unusable', why: `the etcd release has not been downloaded for ${process.arch}` };
+    return await provideTools(state, sha256, agentDirectories);
+  } catch (error) {
+    return { kind: 'unusable', why: `cannot unpack the stored etcd archive: ${(error as Error).message}` };
+  }
+}
+
+async function provideTools(
   state: StateDir,
   sha256: string,
   agentDirectories: readonly string[],
@@ -38,18 +57,14 @@ export async function findArchiveTools(
   const link = state.file('etcd', 'bin');
   const name = `${prefix}${sha256}`;
   const isCurrent = async () => existsSync(join(link, 'etcd')) && (await readlink(link)) === name;
-  try {
-    if (await isCurrent()) return await inspectTools(link);
-    if (!existsSync(state.file('etcd', sha256))) return { kind: 'archiveMissing' };
-    await install(state, sha256, name).catch(async (error: unknown) => {
-      // A concurrent command may have finished first, and removed the files of this one.
-      if (!(await isCurrent())) throw error;
-    });
-    await removeOthers(state, name);
-    return await inspectTools(link);
-  } catch (error) {
-    return { kind: 'unusable', why: `cannot unpack the stored etcd archive: ${(error as Error).message}` };
-  }
+  if (await isCurrent()) return inspectTools(link);
+  if (!existsSync(state.file('etcd', sha256))) return { kind: 'archiveMissing', sha256 };
+  await install(state, sha256, name).catch(async (error: unknown) => {
+    // A concurrent command may have finished first, and removed the files of this one.
+    if (!(await isCurrent())) throw error;
+  });
+  await removeOthers(state, name);
+  return inspectTools(link);
 }
 
 async function install(state: StateDir, sha256: string, name: string): Promise<void> {

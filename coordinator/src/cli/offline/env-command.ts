@@ -27,8 +27,7 @@ export async function envHandler({ stateDir }: CommandContext): Promise<CommandV
     ETCDCTL_CERT: state.file('admin', 'etcd-client.pem'),
     ETCDCTL_KEY: state.file('admin', 'etcd-client-key.pem'),
   };
-  const { install } = topology.etcd;
-  const etcdctl = await selectEtcdctl(state, install?.from === 'file' ? install.sha256 : undefined);
+  const etcdctl = await selectEtcdctl(state, topology.etcd.install);
   const found = etcdctl.kind === 'found' ? etcdctl : undefined;
   const lines = Object.entries(variables).map(([name, value]) => `export ${name}=${shellQuote(value)}`);
   // etcdctl 3.3 needs this variable to select the v3 API, but 3.6 and later warn about it on every invocation.

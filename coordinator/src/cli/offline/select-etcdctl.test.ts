@@ -7,7 +7,10 @@ import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { pack } from 'tar-stream';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { archiveName } from '../../operations/install-etcd/plan/release-files.js';
 import { MemoryStateDir } from '../../store/state/memory-state.js';
+import { saveReleaseDigest } from '../../store/state/release-digests.js';
+import type { InstallSource } from '../../store/topology/schema/install-settings.js';
 import { x64Binary } from '../../testing/referenced-files.js';
 import { selectEtcdctl } from './select-etcdctl.js';
 
@@ -44,8 +47,13 @@ function install(directory: string, version: string): string {
   return program;
 }
 
-function select(sha256: string | undefined, onPath?: string) {
-  return selectEtcdctl(state, sha256, {
+/** A string is the checksum of a file. */
+type Source = InstallSource | string | undefined;
+
+function select(source: Source, onPath?: string) {
+  const install =
+    typeof source === 'string' ? ({ from: 'file', file: 'etcd.tgz', sha256: source } as const) : source;
+  return selectEtcdctl(state, install, {
     onPath,
     inCheckout: undefined,
     agentDirectories: [join(root, 'agent')],
@@ -53,8 +61,8 @@ function select(sha256: string | undefined, onPath?: string) {
 }
 
 /** Returns the output of a shell that has evaluated the commands, or else the warning. */
-async function paste(words: string, sha256: string | undefined, onPath?: string): Promise<string> {
-  const selection = await select(sha256, onPath);
+async function paste(words: string, source: Source, onPath?: string): Promise<string> {
+  const selection = await select(source, onPath);
   if (selection.kind === 'missing') return selection.warning;
   const env = { PATH: onPath === undefined ? '/nonexistent' : dirname(onPath) };
   return execFileSync('/bin/sh', ['-ec', [...selection.commands, words].join('\n')], {
@@ -74,6 +82,14 @@ it('a host without etcd gets the tools of the stored archive, and they follow an
   expect(readdirSync(state.file('etcd')).sort()).toEqual(
     [old, next, 'bin', `bin-${next}`, 'bin-of-the-operator'].sort(),
   );
+});
+
+it("a release provides the tools once it has been downloaded for this host's architecture", async () => {
+  const release = { from: 'release', version: '3.6.18' } as const;
+  await saveReleaseDigest(state, archiveName(release, 's390x'), await store('3.6.0'));
+  expect(await paste('', release)).toContain(`has not been downloaded for ${process.arch}`);
+  await saveReleaseDigest(state, archiveName(release, process.arch), await store('3.6.18'));
+  expect(await paste('etcdctl', release)).toBe('etcdctl version: 3.6.18\n');
 });
 
 it('concurrent commands all get the tools', async () => {
@@ -114,7 +130,7 @@ it('if no etcdctl is available, the warning gives the cause and the remedies', a
   expect(await paste('', await store('3.6.18', foreign))).toMatch(
     /etcdctl is built for \w+, but this host is/,
   );
-  expect(await paste('', 'a'.repeat(64))).toMatch(/not included in exports.*etcd install --file FILE/s);
+  expect(await paste('', 'a'.repeat(64))).toMatch(/etcd install --file FILE +# SHA-256 a{64}/);
   expect(await paste('', undefined)).toMatch(/no etcdctl\n.*apt-get install etcd-client.*etcd-agent status/s);
 });
 

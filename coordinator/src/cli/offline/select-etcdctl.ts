@@ -2,11 +2,12 @@
 import { dirname, join, resolve } from 'node:path';
 import { type EtcdVersion, minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
 import { runVersionQuery, selinuxBinariesDirectory, sharedBinariesDirectory } from '@etcd-agent/platform';
-import { refusalAdvice } from '../../base/advice/refusals.js';
 import { shellQuote } from '../../base/advice/shell-quote.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import { findOnPath, findUnpackedBinary, isExecutable } from '../../base/advice/user-shell.js';
 import { localLauncher } from '../../operations/install-etcd/local-launcher.js';
 import type { StateDir } from '../../store/state/state-dir.js';
+import type { InstallSource } from '../../store/topology/schema/install-settings.js';
 import { type ArchiveTools, findArchiveTools } from './archive-tools.js';
 
 export type EtcdctlSelection =
@@ -31,15 +32,14 @@ const versionMsMax = 2_000;
 /**
  * An etcdctl on the PATH keeps precedence unless the cluster's archive has another minor version, because the commands
  * and the files that etcdutl writes differ between versions.
- * @param sha256 identifies the cluster's etcd archive, if it has one
  */
 export async function selectEtcdctl(
   state: StateDir,
-  sha256: string | undefined,
+  install: InstallSource | undefined,
   { onPath, inCheckout, agentDirectories }: LocalEtcdctls = localEtcdctls(),
 ): Promise<EtcdctlSelection> {
-  const tools = sha256 === undefined ? undefined : await findArchiveTools(state, sha256, agentDirectories);
-  const ofArchive = tools?.kind === 'found' ? join(tools.directory, 'etcdctl') : undefined;
+  const tools = await findArchiveTools(state, install, agentDirectories);
+  const ofArchive = tools.kind === 'found' ? join(tools.directory, 'etcdctl') : undefined;
   if (onPath === undefined) {
     const ofAgent = agentDirectories.map((directory) => join(directory, 'etcdctl')).find(isExecutable);
     const program = ofArchive ?? inCheckout ?? ofAgent;
@@ -80,12 +80,14 @@ async function versionOf(etcdctl: string): Promise<EtcdVersion | undefined> {
   return parseEtcdVersion(/^etcdctl version: (\S+)/m.exec(stdout)?.[1] ?? '');
 }
 
-function missingWarning(tools: ArchiveTools | undefined): string {
-  const lost = tools?.kind === 'archiveMissing' ? refusalAdvice.etcdFileLost() : undefined;
-  const why = tools?.kind === 'unusable' ? tools.why : lost?.cause;
+function missingWarning(tools: ArchiveTools): string {
   return [
-    `warning: this host has no etcdctl${why === undefined ? '' : `: ${why}`}`,
-    ...(lost === undefined ? [] : [`to store the archive again: ${lost.next}`]),
+    `warning: this host has no etcdctl${tools.kind === 'unusable' ? `: ${tools.why}` : ''}`,
+    ...(tools.kind === 'archiveMissing'
+      ? [
+          `to store the etcd archive again, which exports omit: ${coordinator()} etcd install --file FILE   # SHA-256 ${tools.sha256}`,
+        ]
+      : []),
     'to install it: apt-get install etcd-client, or copy etcdctl from https://github.com/etcd-io/etcd/releases into the PATH',
     'to run it on a node instead, use the etcdctl command that etcd-agent status prints there',
   ].join('\n');
