@@ -1,5 +1,6 @@
 /** Runs temporary etcds, uploaded binaries and webhooks from the packaged agent's sandbox. The tests run in order. */
 
+import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { StoredSnapshot } from '@etcd-agent/protocol';
@@ -20,6 +21,8 @@ const snapshots = '/srv/private/snapshots';
 const pollOptions = { timeout: 120_000, interval: 1_000 };
 const normal = /^etcd 1000 0 (none: prio \d|best-effort: prio 4) /;
 const low = /^etcd 1000 10 best-effort: prio 7 /;
+/** Without CAP_SYS_RESOURCE, as in many containers, the units must start anyway, with a score of 0. */
+const mayLowerScore = spawnSync('sh', ['-c', 'echo -900 >/proc/self/oom_score_adj']).status === 0;
 
 if (needs('etcd 3.6.18'))
   await hostSuite(recordRuns, defineTests, { names: ['etcd0'], equip: () => agentFromPackage });
@@ -163,6 +166,31 @@ function defineTests(lab: Lab): void {
     expectRuns('etcd" "--name=trial"', normal);
     await lab.expect(0, 'restore', '--until', 'end', '--yes', '--confirm', 'etcd-cluster');
     expectRuns('"--name=etcd0"', normal);
+  });
+
+  test('only etcd and the main process of the agent are protected from the OOM killer, unless the operator overrides that', async () => {
+    const override = '/etc/systemd/system/etcd.service.d/override.conf';
+    const scores = async () => {
+      const files = (await servicePids()).map((pid) => `/proc/${pid}/oom_score_adj`);
+      return (await host.must('cat', ...files)).split('\n');
+    };
+    expect(await unitProperty(host, 'etcd', 'OOMScoreAdjust')).toBe('-900');
+    expect(await unitProperty(host, 'etcd-agent', 'OOMScoreAdjust')).toBe('-500');
+    await expect.poll(scores, pollOptions).toEqual(mayLowerScore ? ['-900', '-500'] : ['0', '0']);
+
+    // Both the agent and the script of etcd.service run systemctl. The unit's own reset-failed keeps etcd's score.
+    const record =
+      'test "$1" = reset-failed || echo $(grep -om1 "etcd[a-z-]*.service" /proc/self/cgroup | head -1; cat /proc/self/oom_score_adj)';
+    host.write('/usr/local/bin/systemctl', `#!/bin/sh\n${record} >>/run/scores\nexec /bin/systemctl "$@"\n`);
+    await host.sh('chmod 755 /usr/local/bin/systemctl');
+    await lab.expect(0, 'restart', 'etcd0', '--yes');
+    const children = await host.sh('rm /usr/local/bin/systemctl; grep ^etcd /run/scores | sort -u');
+    expect(children.split('\n')).toEqual(['etcd-agent.service 0', 'etcd.service 0']);
+
+    host.write(override, '[Service]\nOOMScoreAdjust=100\n');
+    await host.sh('systemctl daemon-reload; systemctl restart etcd');
+    expect((await scores())[0]).toBe('100');
+    await host.sh(`rm ${override}; systemctl daemon-reload`);
   });
 
   test("etcd.service checks the database as etcd's user", async () => {

@@ -32,3 +32,17 @@ test.each<[RunningEtcd['files'][number]['role'], string, string, string[]]>([
     expect(warnings.map((each) => /Environment=(\S+)/.exec(each)![1])).toEqual(lost);
   },
 );
+
+test.each([
+  ['/etc/systemd/system/etcd3.service', true],
+  [`${dropIns}/moved.conf`, true],
+  [`${dropIns}/stays.conf`, false],
+  ['/etc/systemd/system/etcd.service', false],
+])('an adoption warns that the OOM score in %s would be lost: %s', async (path, isLost) => {
+  const warnings = await goRuntimeWarnings(
+    { readText: async () => '[Service]\nOOMScoreAdjust=-999\n' },
+    [{ path, role: 'unit', isChanged: false }],
+    [`${dropIns}/moved.conf`],
+  );
+  expect(warnings).toEqual(isLost ? [expect.stringContaining('add OOMScoreAdjust=-999 under')] : []);
+});

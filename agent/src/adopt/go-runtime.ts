@@ -1,5 +1,5 @@
-/** Finds the Go runtime variables of a previous etcd. They are not etcd options, so the topology cannot keep them. */
-import { dirname } from 'node:path';
+/** Finds the Go runtime variables and OOM score of a previous etcd. They are not etcd options, so the topology cannot keep them. */
+import { basename, dirname } from 'node:path';
 import type { Files } from '@etcd-agent/platform';
 import type { RunningEtcd } from '@etcd-agent/protocol';
 import { managedUnitName } from './system.js';
@@ -22,10 +22,15 @@ export async function goRuntimeWarnings(
     const text = (await files.readText(path).catch(() => '')).replace(/^\s*[#;].*/gm, '');
     // CentOS's unit sets GOMAXPROCS=$(nproc), which is Go's default.
     for (const [, name, value] of text.matchAll(assignment))
-      if (!value!.includes('nproc'))
-        warnings.push(
-          `${name}=${value} in ${path} is not carried over; to keep it, run systemctl edit etcd after the adoption, add Environment=${name}=${value} under [Service], and restart the member`,
-        );
+      if (!value!.includes('nproc')) warnings.push(lostSetting(`${name}=${value}`, path, 'Environment='));
+    // The agent's drop-in keeps the score of etcd.service itself.
+    const [, score] = /^\s*OOMScoreAdjust\s*=\s*(\S+)/m.exec(text) ?? [];
+    if (score !== undefined && basename(path) !== managedUnitName)
+      warnings.push(lostSetting(`OOMScoreAdjust=${score}`, path));
   }
   return warnings;
+}
+
+function lostSetting(setting: string, path: string, directive = ''): string {
+  return `${setting} in ${path} is not carried over; to keep it, run systemctl edit etcd after the adoption, add ${directive}${setting} under [Service], and restart the member`;
 }

@@ -2,12 +2,12 @@
  * Runs a job in a child process of the `etcd-agent` program. The job travels as JSON on stdin, so no secret appears in
  * `ps`, and the result returns as JSON on stdout.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { json } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { setFlagsFromString } from 'node:v8';
-import { type FileOwner, type ProgramResult, runProgram } from '@etcd-agent/platform';
+import { type FileOwner, type ProgramResult, runProgram, spawnChild } from '@etcd-agent/platform';
 import { rpcLimits } from '@etcd-agent/protocol';
 import type * as z from 'zod';
 import { inheritSymlinkGuard, workerEnvironment } from './guard-symlinks.js';
@@ -102,7 +102,7 @@ export class ResidentWorker<Request extends object, Result> {
   private settle: (reply: Reply<Result>) => void = () => {};
 
   constructor(name: keyof typeof workerArguments) {
-    this.child = spawn(process.execPath, [process.argv[1]!, workerArguments[name]], {
+    this.child = spawnChild(process.execPath, [process.argv[1]!, workerArguments[name]], {
       env: workerEnvironment(),
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
     })

@@ -113,6 +113,7 @@ export {
   runProgram,
 } from './process/run-program.js';
 export { type RunningProgram, runningPrograms, userName } from './process/running-programs.js';
+export { spawnChild } from './process/spawn-child.js';
 export {
   agentGraceSeconds,
   agentUnresponsiveSeconds,

@@ -415,6 +415,12 @@ release_reserve() {
     test -e "$reserve" && test "$(stat -fc %a "$reserve")" -lt "$free_blocks_min" && rm -f "$reserve"
 }
 
+# The checks can use much memory, so they must not share etcd's protection from the OOM killer.
+reset_oom_score() {
+    read -r score </proc/self/oom_score_adj && test "$score" -lt 0 && echo 0 >/proc/self/oom_score_adj
+}
+
+reset_oom_score 2>/dev/null
 release_reserve
 verdict='' last_verdict='' reason='' sequence=''
 case "$1" in

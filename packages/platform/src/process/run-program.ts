@@ -3,8 +3,8 @@
  * thrown, so callers decide how to handle a non-zero exit code. Do not use this for long-running processes such as
  * etcd.
  */
-import { spawn } from 'node:child_process';
 import type { FileOwner } from '../files/files.js';
+import { spawnChild } from './spawn-child.js';
 
 export interface RunOptions {
   /** Timeout in milliseconds. When it expires, the program and its children are killed. */
@@ -62,7 +62,7 @@ export function runProgram(
   const { timeoutMs, maxBytes = 1024 * 1024, env = minimalEnvironment, cwd, input, signal, owner } = options;
   return new Promise((resolve) => {
     // `detached` creates a new process group, so a timeout also kills the program's children.
-    const child = spawn(file, args, {
+    const child = spawnChild(file, args, {
       cwd,
       env: { ...env },
       stdio: ['pipe', 'pipe', 'pipe'],

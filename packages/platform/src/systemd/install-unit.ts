@@ -1,11 +1,11 @@
 /** Installs etcd's systemd drop-ins. Also installs a base unit if the distribution does not provide one. */
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { FileError } from '../files/file-error.js';
 import type { Files } from '../files/files.js';
 import { type EtcdUnit, ServiceError } from '../services/service-manager.js';
 import { stopMarkPaths } from '../services/stop-mark.js';
 import { reloadTimeoutMs, type Systemctl } from './systemctl.js';
-import { unitStateProperties } from './systemctl-show.js';
+import { type UnitProperties, unitStateProperties } from './systemctl-show.js';
 import {
   renderBaseUnit,
   renderDropIn,
@@ -43,7 +43,7 @@ export async function installUnit(
   unit: EtcdUnit,
   { name, unitDirectory, files, systemctl }: UnitInstallTarget,
 ): Promise<{ changed: boolean }> {
-  const shown = await systemctl.show(unitStateProperties);
+  const shown = await systemctl.show([...unitStateProperties, 'FragmentPath', 'DropInPaths']);
   if (typeof shown === 'string') {
     throw new ServiceError('install', shown, true);
   }
@@ -59,7 +59,7 @@ export async function installUnit(
   const scriptPath = join(dropInDirectory, startScriptName);
   const dropInText = renderDropIn(unit, scriptPath);
   const scriptText = renderUnitScript(unit);
-  const sandboxText = renderSandbox(unit);
+  const sandboxText = renderSandbox(unit, await textsBeforeSandbox(files, shown));
   const unitText = renderBaseUnit(unit);
   const unitChanged = base && (await writeIfDifferent(files, unitPath, unitText));
   if (!(await files.exists(dropInDirectory))) {
@@ -81,6 +81,15 @@ export async function installUnit(
     await systemctl.act('install', ['daemon-reload', '--no-ask-password'], reloadTimeoutMs);
   }
   return { changed: changed || scriptChanged };
+}
+
+/** An unreadable file counts as empty, because it only selects the OOM score. */
+function textsBeforeSandbox(files: Files, shown: UnitProperties): Promise<string[]> {
+  const dropIns = (shown.get('DropInPaths') ?? '')
+    .split(' ')
+    .filter((path) => basename(path) < sandboxFileName);
+  const paths = [shown.get('FragmentPath') ?? '', ...dropIns].filter((path) => path !== '');
+  return Promise.all(paths.map((path) => files.readText(path).catch(() => '')));
 }
 
 async function currentText(files: Files, path: string): Promise<string> {

@@ -219,6 +219,23 @@ test('installing over a distribution unit writes only drop-ins, reloads systemd 
   expect(await services.install({ ...unit, user: 'etcd' })).toEqual({ changed: true });
 });
 
+test.each([
+  ['etcd.service', '#OOMScoreAdjust=-999', ['OOMScoreAdjust=-900']],
+  ['etcd.service', 'OOMScoreAdjust=-999', []],
+  ['0-site.conf', ' OOMScoreAdjust = 0', []],
+  ['override.conf', 'OOMScoreAdjust=0', ['OOMScoreAdjust=-900']],
+])('if %s has "%s", the first drop-in, which later files override, sets %j', async (name, line, expected) => {
+  const path = join(temporaryDirectory(), name);
+  writeFileSync(path, `[Service]\n${line}\n`);
+  const property = name === 'etcd.service' ? 'FragmentPath=' : 'DropInPaths=/missing/0.conf ';
+  const { services, at } = scripted(() => `${loaded}${property}${path}\n`);
+  await services.install(unit);
+  const scores = (file: string) =>
+    readFileSync(at(`etcd.service.d/${file}`), 'utf8').match(/^OOMScore.*/gm) ?? [];
+  expect(scores('00-etcd-agent-sandbox.conf')).toEqual(expected);
+  expect(scores('zz-etcd-agent.conf')).toEqual([]);
+});
+
 test('a full unit is written and kept up to date if there is no etcd.service', async () => {
   let shown = 'LoadState=not-found\n';
   const { services, at } = scripted(() => shown);

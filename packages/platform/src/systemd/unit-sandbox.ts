@@ -15,6 +15,12 @@ const head = [
   'Environment=',
 ];
 
+/**
+ * The OOM killer chooses etcd only if it uses most of the memory. -1000 would exempt even an etcd that exhausts the host.
+ * systemd skips the setting in a container that does not permit it.
+ */
+const oomScore = 'OOMScoreAdjust=-900';
+
 /** Hides the same files as PrivateTmp=, and needs no disk space. */
 const emptyTemporaryDirectories = 'TemporaryFileSystem=/tmp:mode=1777 /var/tmp:mode=1777';
 
@@ -63,12 +69,13 @@ const protections = [
  * Renders the sandbox drop-in. ProtectSystem=strict is not used because it would need an exception for the data
  * directory, and that path may be a mount point, a symlink or missing. It would also add little, because the etcd user
  * can write almost nowhere else.
+ *
+ * @param earlierTexts the unit files that systemd applies before this one. Their OOM score is kept.
  */
-export function renderSandbox({
-  dataDir,
-  walDir,
-  walDisks = [],
-}: Pick<EtcdUnit, 'dataDir' | 'walDir' | 'walDisks'>): string {
+export function renderSandbox(
+  { dataDir, walDir, walDisks = [] }: Pick<EtcdUnit, 'dataDir' | 'walDir' | 'walDisks'>,
+  earlierTexts: readonly string[] = [],
+): string {
   const data = [dataDir, walDir ?? dataDir, ...walDisks];
   const closed = protections.map(({ setting, directories }) => {
     const directory = directories.find((each) => data.some((path) => isWithinDirectory(path, each)));
@@ -76,5 +83,7 @@ export function renderSandbox({
       ? setting
       : `# ${setting} is omitted because etcd stores its data in ${directory}.`;
   });
-  return [...head, ...closed, ...baseSandboxSettings, ''].join('\n');
+  const hasOwnScore = earlierTexts.some((text) => /^\s*OOMScoreAdjust\s*=/m.test(text));
+  const score = hasOwnScore ? `# ${oomScore} is omitted because the unit has its own value.` : oomScore;
+  return [...head, score, ...closed, ...baseSandboxSettings, ''].join('\n');
 }

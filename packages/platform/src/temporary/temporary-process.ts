@@ -1,10 +1,11 @@
 /** Runs a temporary program as a child process, for hosts without systemd. */
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:fs';
 import { type FileHandle, open, realpath } from 'node:fs/promises';
 import { pathOnly } from '../files/symlink-guard.js';
 import { killProcessGroup, type ProgramResult } from '../process/run-program.js';
+import { spawnChild } from '../process/spawn-child.js';
 import {
   environmentOf,
   type LauncherConfig,
@@ -52,7 +53,7 @@ export async function runAsProcess(
       user === undefined ? program.binary : await share(program.binary, pathOnly),
     ];
     const args = program.args(visible);
-    const child = spawn('/bin/sh', ['-c', scripts[priority], 'sh', ...binaries, ...args], {
+    const child = spawnChild('/bin/sh', ['-c', scripts[priority], 'sh', ...binaries, ...args], {
       env: { ...environmentOf(program, visible) },
       cwd: '/',
       stdio: ['ignore', 'pipe', 'pipe', ...handles.map(({ fd }) => fd)],
@@ -84,7 +85,7 @@ async function supervise(
     child.stdout!.destroy();
     child.stderr!.destroy();
   };
-  const watcher = spawn('/bin/sh', ['-c', watcherScript, 'sh', String(child.pid)], {
+  const watcher = spawnChild('/bin/sh', ['-c', watcherScript, 'sh', String(child.pid)], {
     stdio: ['pipe', 'ignore', 'ignore'],
     detached: true,
   }).on('error', abort);
