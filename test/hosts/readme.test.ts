@@ -43,7 +43,7 @@ function defineTests(lab: Lab): void {
   };
   const withPackage = '--package etcd-agent_*.deb';
 
-  const [install, template, apply] = (blocks[1] ?? '').trimEnd().split('\n');
+  const [template, apply] = (blocks[2] ?? '').split('\n');
   const edit = (script: string) => first.must('sed', '-i', script, '/root/cluster.yaml');
   const members = async () => {
     const { code, stdout } = await first.run('coordinator', 'status', '-o', 'json');
@@ -60,10 +60,10 @@ function defineTests(lab: Lab): void {
   });
   afterAll(() => mirror?.stop());
 
-  test('the README builds the packages, and creates the cluster with three commands', () => {
-    expect(blocks).toHaveLength(2);
+  test('the README builds the packages, and creates the cluster with two commands', () => {
+    expect(blocks).toHaveLength(3);
     expect(blocks[0]).toContain('npm run package');
-    expect(blocks[1]).toBe(`${install}\n${template}\n${apply}\n`);
+    expect(blocks[2]).toBe(`${template}\n${apply}\n`);
   });
 
   test('the hosts have no Node.js, no agent and no etcd', async () => {
@@ -71,8 +71,8 @@ function defineTests(lab: Lab): void {
     for (const host of lab.hosts) expect((await host.run('sh', '-c', programs)).stdout).toBe('');
   });
 
-  test('the first two commands install the coordinator and write a topology', async () => {
-    await replayShellBlock(first, mirror.adapt(`${install}\n${template}\n`));
+  test('the coordinator is installed, and writes a topology without the network', async () => {
+    await replayShellBlock(first, mirror.adapt(`${blocks[1]}${template}\n`));
     expect(mirror.requests).toEqual([]);
   });
 
@@ -97,7 +97,7 @@ function defineTests(lab: Lab): void {
       );
   });
 
-  test('the third command downloads etcd once and creates a healthy cluster', async () => {
+  test('apply --converge downloads etcd once and creates a healthy cluster', async () => {
     await replayShellBlock(first, apply!);
     expect(await members()).toEqual(hostNames.map((name) => `${name} healthy 3.6.18`));
     expect(mirror.requests.slice(1)).toEqual([

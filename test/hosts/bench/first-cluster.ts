@@ -25,6 +25,7 @@ async function measure(lab: Lab): Promise<void> {
   try {
     for (let round = 1; round <= rounds; round += 1) {
       if (round > 1) {
+        await lab.onAll((host) => host.powerCut());
         await lab.onAll((host) => host.reinstall());
         await lab.onAll((host) => host.boot());
       }
