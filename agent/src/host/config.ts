@@ -242,7 +242,7 @@ export function agentPaths(config: AgentConfig) {
     runReserve: join(config.runDir, 'reserve'),
     firstStartPermit: join(config.runDir, 'may-start-empty'),
     diskVerified: join(config.runDir, 'cleared'),
-    /** When the agent stopped etcd. Exists until etcd runs again. */
+    /** When the agent stopped etcd or began to start it. Exists until etcd runs. */
     plannedStop: join(config.runDir, 'planned-stop'),
     /** How long a start has waited for unreachable agents. */
     peerWait: join(config.runDir, 'peer-wait.json'),

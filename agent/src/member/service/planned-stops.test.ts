@@ -16,6 +16,9 @@ function setUp() {
   async function startAgent(): Promise<ServiceManager> {
     const manager = {
       observe: async () => host.state,
+      async start() {
+        host.state = inactive;
+      },
       async stop() {
         await services.observe();
         host.state = inactive;
@@ -49,6 +52,13 @@ test('an agent that is killed during its stop leaves the time of that stop to it
   const state = await killed.observe();
   expect(state).toEqual(planned);
   expect(await (await startAgent()).observe()).toEqual(state);
+});
+
+test('a start that only resets a failed unit is not mistaken for a manual stop', async () => {
+  const { host, startAgent } = setUp();
+  host.state = { kind: 'failed', result: 'exit-code', lastExit: { kind: 'unknown' }, exitsInARow: 3 };
+  await (await startAgent()).start();
+  expect(await (await startAgent()).observe()).toEqual(planned);
 });
 
 test('a damaged mark counts as a planned stop, unless the agent was killed before it stopped etcd', async () => {

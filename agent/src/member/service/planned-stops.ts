@@ -11,7 +11,7 @@ import {
 } from '@etcd-agent/platform';
 
 /**
- * Returns a service manager that reports `plannedAt` from a call to `stop` until etcd is started again. `markFile`
+ * Returns a service manager that reports `plannedAt` from a call to `stop` or `start` until etcd runs. `markFile`
  * carries that time across a restart of the agent.
  */
 export async function withPlannedStops(
@@ -53,7 +53,11 @@ export async function withPlannedStops(
     ...services,
     describe: () => services.describe(),
     install: (unit) => services.install(unit),
-    start: () => services.start(),
+    async start() {
+      // A start first resets a failed unit, which then looks manually stopped if the start is interrupted or lost.
+      if (planned === undefined) await setPlanned(systemClock.now());
+      await services.start();
+    },
     restart() {
       noteStop();
       return services.restart();

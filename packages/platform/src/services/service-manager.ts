@@ -122,7 +122,7 @@ export type ServiceState =
       readonly stoppedCleanly: boolean;
       /** Set under systemd if etcd has not been started since the boot. */
       readonly hasNotRun?: true;
-      /** Set by the agent if it requested the stop itself. */
+      /** Set by the agent if it requested the stop itself, or a start that had no effect. */
       readonly plannedAt?: Date;
       readonly enabled: 'yes' | 'no' | 'unknown';
     }
