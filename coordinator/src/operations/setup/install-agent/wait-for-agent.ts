@@ -12,7 +12,7 @@ import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 
 /** How long to wait for the agent to start listening. Its first start can take several seconds on a slow disk. */
 const responseMsMax = 30_000;
-const pauseMs = 500;
+const pauseMs = 100;
 
 export type AgentConnectResult =
   | { readonly kind: 'answered'; readonly version: string }
