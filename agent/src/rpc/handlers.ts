@@ -117,6 +117,8 @@ const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
   'install.look': (_params, { installer }) => installer.observe(),
   'install.begin': (file, { installer }) => installer.beginUpload(file),
   'install.piece': (piece, { installer }) => installer.receivePiece(piece),
+  'install.beginBinary': (file, { installer }) => installer.beginUpload(file),
+  'install.binaryPiece': (piece, { installer }) => installer.receivePiece(piece),
   'install.file': ({ sha256, forLater }, { installer }) =>
     forLater === true ? installer.fileForLater(sha256) : installer.file(sha256),
   'install.package': (_params, { installer }) => installer.package(),

@@ -39,6 +39,8 @@ describe("the agent's RPC methods", () => {
       'install.look': 'coordinator',
       'install.begin': 'coordinator',
       'install.piece': 'coordinator',
+      'install.beginBinary': 'coordinator',
+      'install.binaryPiece': 'coordinator',
       'install.file': 'coordinator',
       'install.package': 'coordinator',
       'snapshot.list': 'coordinator',

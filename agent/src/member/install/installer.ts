@@ -1,10 +1,16 @@
 /** Handles etcd installation requests one at a time, and cleans up interrupted installations at startup. */
 import { join } from 'node:path';
 import { type TransientUnits, transientUnits } from '@etcd-agent/platform';
-import { type EtcdInstallation, Fault, type FileChunk, type InstallResult } from '@etcd-agent/protocol';
+import {
+  type BinaryChunk,
+  type EtcdInstallation,
+  Fault,
+  type FileChunk,
+  type InstallResult,
+} from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { receiveUploadChunk, type UploadMetadata } from '../../host/file-upload.js';
-import type { Mutex } from '../../host/mutex.js';
+import { Mutex } from '../../host/mutex.js';
 import { SingleTask } from '../../host/single-task.js';
 import { currentEtcdLink, etcdVersionsDirectory, inspectActiveBinary } from '../binary/etcd-binary.js';
 import { effectiveSpec } from '../config/effective-spec.js';
@@ -22,6 +28,8 @@ interface ForLater {
 export class Installer {
   private readonly packages: PackageInstaller;
   private readonly task = new SingleTask();
+  /** Queues the chunks that the coordinator sends ahead. */
+  private readonly pieces = new Mutex();
 
   constructor(
     private readonly host: AgentHost,
@@ -81,10 +89,12 @@ export class Installer {
     }));
   }
 
-  receivePiece(piece: FileChunk) {
-    return this.task.run('receiving a file', async () => ({
-      received: await receiveUploadChunk(this.host.files, incomingDirectory(this.versionsDir), piece),
-    }));
+  receivePiece(piece: FileChunk | BinaryChunk): Promise<{ received: number }> {
+    return this.pieces.run(() =>
+      this.task.run('receiving a file', async () => ({
+        received: await receiveUploadChunk(this.host.files, incomingDirectory(this.versionsDir), piece),
+      })),
+    );
   }
 
   /** Installs etcd from an uploaded file without changing the active version. Safe to call while etcd is running. */

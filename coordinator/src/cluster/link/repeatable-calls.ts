@@ -73,6 +73,8 @@ const rules: { readonly [M in keyof AgentMethods]: Rule<M> } = {
   'history.replayAndKeep': 'idempotent',
   'history.resolve': 'readOnly',
   'install.begin': 'idempotent',
+  'install.beginBinary': 'idempotent',
+  'install.binaryPiece': 'idempotent',
   'install.file': 'idempotent',
   'install.look': 'readOnly',
   'install.package': 'idempotent',

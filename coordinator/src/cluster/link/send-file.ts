@@ -28,21 +28,16 @@ export async function sendFile(
   more: { readonly forLater?: true } = {},
 ): Promise<void> {
   const { sha256, bytes } = file;
-  const binary =
-    what === 'snapshot'
-      ? await ignoreUnknownMethod(link.call('snapshot.beginBinary', { sha256, bytes }))
-      : undefined;
-  let { received } =
-    what === 'install'
-      ? await link.call('install.begin', { sha256, bytes, ...more })
-      : (binary ?? (await link.call('snapshot.begin', { sha256, bytes })));
+  const announced = { sha256, bytes, ...more };
+  const binary = await ignoreUnknownMethod(link.call(`${what}.beginBinary`, announced));
+  let { received } = binary ?? (await link.call(`${what}.begin`, announced));
   const isLarge = binary !== undefined && bytes - received > fileChunkBytesMax;
   const sendsAhead = isLarge && hasCapability((await link.call('agent.level', {})).level, 'queuedChunks');
   const ahead = sendsAhead ? chunksAheadMax : 1;
   const send: SendChunk = (offset, chunk) =>
     binary === undefined
       ? link.call(`${what}.piece`, { sha256, offset, data: chunk.toString('base64') }, chunkMsMax)
-      : link.call('snapshot.binaryPiece', { sha256, offset, attachment: chunk }, ahead * chunkMsMax);
+      : link.call(`${what}.binaryPiece`, { sha256, offset, attachment: chunk }, ahead * chunkMsMax);
   let stalls = 0;
   while (received < bytes) {
     const newOffset = await sendChunks(file, { from: received, ahead }, send, onProgress);

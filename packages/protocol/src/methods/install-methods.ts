@@ -1,7 +1,7 @@
 /** RPC methods for installing etcd. */
 import * as z from 'zod';
 import { defineMethods } from '../rpc/method-table.js';
-import { bytesReceivedSchema, fileChunkSchema } from '../schemas/chunks.js';
+import { binaryChunkSchema, bytesReceivedSchema, fileChunkSchema } from '../schemas/chunks.js';
 import {
   etcdFileBytesMax,
   etcdInstallationSchema,
@@ -12,6 +12,12 @@ import { sha256Schema } from '../schemas/scalars.js';
 /** If set, the uploaded etcd is installed alongside the running one and is activated only by a later `etcd.restart`. */
 const forLaterSchema = z.literal(true).optional();
 
+const announcedEtcdFile = z.strictObject({
+  sha256: sha256Schema,
+  bytes: z.int().min(1).max(etcdFileBytesMax),
+  forLater: forLaterSchema,
+});
+
 export const installMethods = defineMethods({
   /** Reports which etcd version is installed and which installation methods are available. */
   'install.look': { roles: ['coordinator'], params: z.strictObject({}), result: etcdInstallationSchema },
@@ -20,17 +26,12 @@ export const installMethods = defineMethods({
    * from that offset. Deletes any other uploads that were never installed. Fails if installation is not allowed or
    * there is not enough disk space.
    */
-  'install.begin': {
-    roles: ['coordinator'],
-    params: z.strictObject({
-      sha256: sha256Schema,
-      bytes: z.int().min(1).max(etcdFileBytesMax),
-      forLater: forLaterSchema,
-    }),
-    result: bytesReceivedSchema,
-  },
+  'install.begin': { roles: ['coordinator'], params: announcedEtcdFile, result: bytesReceivedSchema },
   /** Appends a chunk to the upload and syncs it to disk before responding. A chunk with the wrong offset is ignored. */
   'install.piece': { roles: ['coordinator'], params: fileChunkSchema, result: bytesReceivedSchema },
+  /** Like `install.begin`, and confirms that the agent accepts `install.binaryPiece`. */
+  'install.beginBinary': { roles: ['coordinator'], params: announcedEtcdFile, result: bytesReceivedSchema },
+  'install.binaryPiece': { roles: ['coordinator'], params: binaryChunkSchema, result: bytesReceivedSchema },
   /** Verifies the uploaded release, then extracts and activates the etcd, etcdctl and etcdutl binaries. Idempotent. */
   'install.file': {
     roles: ['coordinator'],
