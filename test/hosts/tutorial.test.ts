@@ -102,7 +102,7 @@ function defineTests(lab: Lab): void {
       '/root/s3.ini': readFileSync(first.path('/etc/etcd-coordinator/s3-credentials')),
       [webhookUrl]: readFileSync(first.path(webhookUrl)),
     };
-    const durableKeys = await simulateTotalLoss(lab.hosts, bucket, application);
+    const durableKeys = await simulateTotalLoss(lab.hosts, bucket, application, 'etcd-cluster');
     await lab.onAll((host) => host.reinstall());
     await lab.onAll((host) => host.boot());
     await prepareOperatorHost(lab, first);

@@ -8,15 +8,16 @@ import type { LabHost } from './host.js';
 
 const lossMsMax = 10_000;
 
-/** Cuts the power of the cluster `prod` between two uploads of the log. Returns the writes that must survive. */
+/** Cuts the power of the cluster between two uploads of the log. Returns the writes that must survive. */
 export async function simulateTotalLoss(
   hosts: readonly LabHost[],
   bucket: Bucket,
   application: ClientApplication,
+  cluster = 'prod',
 ): Promise<string[]> {
   await application.waitForWrite(hosts[0]!);
   await sleep(lossMsMax);
-  const countSegments = async () => (await bucket.list(logPrefix(bucket.destination, 'prod'))).length;
+  const countSegments = async () => (await bucket.list(logPrefix(bucket.destination, cluster))).length;
   const before = await countSegments();
   await expect.poll(countSegments, { timeout: waitMsMax, interval: 500 }).toBeGreaterThan(before + 1);
   await sleep(3_000);
