@@ -212,6 +212,9 @@ export function agentPaths(config: AgentConfig) {
     diskRollback: state('disk-rollback.json'),
     dispute: state('dispute.json'),
     outages: state('outages.json'),
+    /** The coordinator's encrypted state, and the versions of its current and previous contents. */
+    stateCopy: state('coordinator.state'),
+    stateCopyLabels: state('coordinator-state.json'),
     /** The etcd version that last ran on this node. */
     servedVersion: state('served-version'),
     /**

@@ -44,6 +44,7 @@ import { monitoringHandlers } from './handlers/monitoring-handlers.js';
 import { operationHandlers } from './handlers/operation-handlers.js';
 import { rehearsalHandlers } from './handlers/rehearsal-handlers.js';
 import { snapshotHandlers } from './handlers/snapshot-handlers.js';
+import { stateCopyHandlers } from './handlers/state-copy-handlers.js';
 import { requireMemberOnDisk } from './member-on-disk.js';
 import { recordRefusals } from './refusals.js';
 
@@ -127,6 +128,7 @@ const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
     mutex.run(() => requestCertificates(host, request)),
 
   ...certificateHandlers,
+  ...stateCopyHandlers,
 
   'link.renew': (renewed, { host, identity, reconciler: { mutex }, onRenewed }) =>
     mutex.run(async () => {

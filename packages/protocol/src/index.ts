@@ -68,6 +68,7 @@ export {
   writeLoadSchema,
 } from './methods/load-methods.js';
 export { logBytesMax } from './methods/node-methods.js';
+export { type StateVersion, stateCopyBytesMax, stateVersionSchema } from './methods/state-copy-methods.js';
 export {
   type AgentMethods,
   agentMethods,

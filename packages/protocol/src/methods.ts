@@ -20,6 +20,7 @@ import { preflightMethods } from './methods/preflight-methods.js';
 import { restoreSourceMethods } from './methods/restore-source-methods.js';
 import { salvageMethods } from './methods/salvage-methods.js';
 import { snapshotMethods } from './methods/snapshot-methods.js';
+import { stateCopyMethods } from './methods/state-copy-methods.js';
 import { defineMethods, pemSchema } from './rpc/method-table.js';
 import { hexIdSchema, sha256Schema } from './schemas/scalars.js';
 
@@ -38,6 +39,7 @@ export const agentMethods = {
   ...restoreSourceMethods,
   ...salvageMethods,
   ...snapshotMethods,
+  ...stateCopyMethods,
   ...diskMethods,
 };
 

@@ -13,6 +13,7 @@ import {
   retiredMember,
   retirementText,
 } from '../../host/state/retirement.js';
+import { deleteStateCopy } from '../../host/state/state-copy.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
 import { classifyDataDir } from '../../member/data/data-dir.js';
 import { quarantineDataDir } from '../../member/data/quarantine-data.js';
@@ -22,6 +23,7 @@ import { planReturn } from './plan/plan-retirement.js';
 /** Returns undefined if the node has no spec. The state changes last, so etcd cannot run on a retired node. */
 export async function retireNode(host: AgentHost, by: string): Promise<Retirement | undefined> {
   const { store, files, paths, services, clock } = host;
+  await deleteStateCopy(host);
   const [spec, effective] = await Promise.all([store.spec(), effectiveSpec(host)]);
   if (spec === undefined || effective === undefined) return undefined;
   await revokeBootPermit(files, paths);

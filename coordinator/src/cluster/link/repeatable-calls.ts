@@ -174,6 +174,9 @@ const rules: { readonly [M in keyof AgentMethods]: Rule<M> } = {
   'spec.apply': 'idempotent',
   'spec.get': 'readOnly',
   'spec.restore': 'idempotent',
+  'stateCopy.describe': 'readOnly',
+  'stateCopy.read': 'readOnly',
+  'stateCopy.write': 'idempotent',
   'webhook.configure': 'idempotent',
   'webhook.status': 'readOnly',
   // Each request posts a message.
