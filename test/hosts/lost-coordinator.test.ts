@@ -30,9 +30,9 @@ await hostSuite(() => {}, reissueAndAdopt, {
 
 function reissueAndAdopt(lab: Lab): void {
   const [first, second] = lab.hosts as [LabHost, LabHost, LabHost];
-  const adoption = commandsIn('Without an export').map((line) =>
-    line.replaceAll('HOST', second.address).replace('CLUSTER', 'production'),
-  );
+  const adoption = commandsIn('Without an export')
+    .filter((line) => !line.startsWith('etcdctl '))
+    .map((line) => line.replaceAll('HOST', second.address).replace('CLUSTER', 'production'));
   const afterInspect = adoption.findIndex((line) => line.includes('adopt inspect')) + 1;
   const [reissue, apply, issueClient] = commandsIn('Expired certificates') as [string, string, string];
   const reissueAll = reissue.replace(/HOST(\d)/g, (_, number) => lab.hosts[number - 1]!.address);

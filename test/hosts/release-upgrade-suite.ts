@@ -26,6 +26,8 @@ import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
 import { mainPid, waitForNewPid } from './lab/services.js';
 
 const changelog = readFileSync(join(checkoutDir, 'CHANGELOG.md'), 'utf8');
+/** The cluster has no recovery file, which the upgrade does not create. */
+const backupNote = [{ id: 'stateNotBackedUp' }];
 
 /** @param snapshotDir the topology's `snapshots.dir` */
 export async function releaseUpgradeSuite(snapshotDir?: string): Promise<void> {
@@ -135,12 +137,15 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
 
     await shell(install!);
     const nodes = lab.hosts.map(({ name }) => name);
-    expect((await status()).problems).toMatchObject([{ id: 'buildsDiffer', nodes }]);
+    expect((await status()).problems).toMatchObject([{ id: 'buildsDiffer', nodes }, ...backupNote]);
     // The changelog says to pass both packages for mixed hosts.
     await shell([`${apply} ${basename(rpm)}`, ...rest].join('\n'));
     await shell('coordinator monitoring export monitoring');
 
-    expect(await status()).toMatchObject({ problems: [], agents: nodes.map((name) => ({ name, version })) });
+    expect(await status()).toMatchObject({
+      problems: backupNote,
+      agents: nodes.map((name) => ({ name, version })),
+    });
     expect(await etcdPids()).toEqual(before.pids);
     expect(readdirSync(first.path('/root/monitoring')).filter((name) => name.endsWith('.new'))).toEqual([]);
     expect(await shell(`${apply} ${basename(rpm)} -o json`)).toContain('"nothingToDo"');
@@ -211,7 +216,7 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
     await waitForSuccess('coordinator status');
     expect(await first.must('coordinator', '--version')).toBe(version);
     expect(await status()).toMatchObject({
-      problems: [],
+      problems: backupNote,
       agents: lab.hosts.map(({ name }) => ({ name, version })),
     });
     expect(await etcdPids()).toEqual(pids);

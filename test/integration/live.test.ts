@@ -152,7 +152,10 @@ test('ui and status --watch report a failed agent and a missing state directory'
   const status = await cluster.coordinator(['status', '-o', 'json']);
   expectExit(status, 3);
   expect(degraded.verdict).toBe('degraded');
-  expect(degraded.problems).toMatchObject([{ id: 'agentDown', nodes: ['etcd2'] }]);
+  expect(degraded.problems).toMatchObject([
+    { id: 'agentDown', nodes: ['etcd2'] },
+    { id: 'stateNotBackedUp' },
+  ]);
   expect(degraded.problems).toEqual(JSON.parse(status.stdout).problems);
   const fields = Object.keys(JSON.parse(status.stdout));
   expect(Object.keys(await printed('exitCode', 3))).toEqual([...fields, 'observedAt', 'exitCode']);

@@ -11,6 +11,7 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
+import { problemsOf, withoutBackupNote } from '../support/problems.js';
 
 let cluster: TestCluster;
 const path = (name: string) => join(cluster.dir, name);
@@ -51,14 +52,14 @@ test('status reports a killed apply command, but not a running one, as unfinishe
   const status = await cluster.coordinator(['status']);
   expect(status.stdout).toContain('unfinished change: apply');
   expectExit(await runSuggestedCommand(status, '--yes'), 0);
-  expect((await cluster.must(['status'])).stdout).not.toContain('next:');
+  await expectNoProblem(cluster.stateDir);
 });
 
 test('if apply was killed after its last step, the command that status suggests clears the unfinished change', async () => {
   const log = join(cluster.stateDir, 'audit.jsonl');
   writeFileSync(log, readFileSync(log, 'utf8').replace(/.*"ended".*\n$/, ''));
   expectExit(await runSuggestedCommand(await cluster.must(['status'])), 0);
-  expect((await cluster.must(['status'])).stdout).not.toContain('next:');
+  await expectNoProblem(cluster.stateDir);
 });
 
 test('commands refuse to plan from a stale state', async () => {
@@ -120,8 +121,11 @@ test('if no agent answers at its stored address, state refresh -f finds the agen
 async function expectCurrent(state: string): Promise<void> {
   const { generation, clusterId, members } = cluster.record()!;
   expect(cluster.record(path(state))).toMatchObject({ generation, clusterId, members });
-  const status = await on(state, 'status');
-  expectExit(status, 0);
-  expect(status.stdout).not.toContain('next:');
+  await expectNoProblem(path(state));
   expectExit(await on(state, ...apply(), '--dry-run', '--exit-code'), 0);
+}
+
+async function expectNoProblem(stateDir: string): Promise<void> {
+  const status = await cluster.must(['status', '-o', 'json'], { stateDir });
+  expect(withoutBackupNote(problemsOf(status))).toEqual([]);
 }

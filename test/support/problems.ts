@@ -7,6 +7,11 @@ export function problemsOf(outcome: ProgramOutcome): Problem[] {
   return JSON.parse(outcome.stdout).problems;
 }
 
+/** Most test clusters have no recovery file, so `status` always has this note. */
+export function withoutBackupNote(problems: readonly Problem[]): Problem[] {
+  return problems.filter(({ id }) => id !== 'stateNotBackedUp');
+}
+
 export function findProblem(outcome: ProgramOutcome, id: string): Problem | undefined {
   return problemsOf(outcome).find((problem) => problem.id === id);
 }

@@ -46,7 +46,9 @@ test('in the manual, eval "$(coordinator env)" precedes every etcdctl command in
   const bare = ['README.md', 'README.zh-CN.md', ...filesIn('docs', /\.md$/)].filter((path) => {
     const text = readFileSync(join(root, path), 'utf8');
     const first = text.search(/^ *etcdctl [a-z-]+ [^.\n]*$/m);
-    return first !== -1 && !setup.test(text.slice(0, first));
+    const before = text.slice(0, first);
+    // Without a coordinator, a page must export the credentials itself.
+    return first !== -1 && !setup.test(before) && !before.includes('export ETCDCTL_CACERT=');
   });
   expect(bare).toEqual([]);
 });

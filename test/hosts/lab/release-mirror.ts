@@ -7,6 +7,7 @@ import { runDir, subnet } from './paths.js';
 import { relayIntoLab } from './relay.js';
 
 export interface LabMirror extends Pick<ReleaseMirror, 'requests' | 'archives'> {
+  readonly url: string;
   /** Adds the mirror's certificate to the host's CAs, as a company does. */
   trustOn(host: LabHost): void;
   /** Gives the `coordinator template` command of a code block the lab's first three addresses, and adds the mirror. */
@@ -21,8 +22,10 @@ export async function startLabMirror(
   const mirror = await startReleaseMirror(runDir, versions, subnet.coordinator);
   const relay = await relayIntoLab(mirror.port);
   const addresses = hosts.slice(0, 3).map(({ address }) => address);
-  const addMirror = `sed -i 's#from: release,#& mirror: "https://${relay.address}",#' cluster.yaml`;
+  const url = `https://${relay.address}`;
+  const addMirror = `sed -i 's#from: release,#& mirror: "${url}",#' cluster.yaml`;
   return {
+    url,
     requests: mirror.requests,
     archives: mirror.archives,
     trustOn(host) {

@@ -2,7 +2,7 @@
 
 import { problemLines } from '@etcd-agent/protocol';
 import { type EtcdVersion, etcdVersions, sleep } from '../../support/index.js';
-import { problemsOf } from '../../support/problems.js';
+import { problemsOf, withoutBackupNote } from '../../support/problems.js';
 import type { SimChance } from '../simulated/chance.js';
 import { type Advice, adviceOfProblems, parseAdvice } from './advice.js';
 import { commandGenerators } from './commands.js';
@@ -177,7 +177,9 @@ export class OperatorSession {
     for (let attempts = 20; ; attempts--) {
       const status = await this.site.run(['status', '-o', 'json']);
       const advice =
-        status.stdout === '' ? parseAdvice(status.stderr, []) : adviceOfProblems(problemsOf(status));
+        status.stdout === ''
+          ? parseAdvice(status.stderr, [])
+          : adviceOfProblems(withoutBackupNote(problemsOf(status)));
       if (advice === undefined && status.code === 0) return undefined;
       if (advice !== undefined || attempts === 0) {
         this.site.log('$ coordinator status');

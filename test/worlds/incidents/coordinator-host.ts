@@ -1,6 +1,8 @@
 /** The host on which the operator types commands, in any of the test worlds. */
+
 import { dirname } from 'node:path';
 import { defaultEtcdVersion, etcdBinaries } from '../../support/etcd-binaries.js';
+import { withoutBackupNote } from '../../support/problems.js';
 import {
   describeOutcome,
   type ProgramOutcome,
@@ -75,7 +77,7 @@ export class CoordinatorHost {
     const document = JSON.parse(outcome.stdout || '{}');
     if (document.problems === undefined)
       throw new Error(`no diagnosis: ${command} ${describeOutcome(outcome)}`);
-    return { ...document, exit: outcome.code };
+    return { ...document, problems: withoutBackupNote(document.problems), exit: outcome.code };
   }
 
   /** Whether each agent has seen its member healthy. */

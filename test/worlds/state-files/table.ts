@@ -14,6 +14,7 @@ export const coordinatorFiles = {
     'before-adoption.json',
     'backup-key.json',
     's3-owner.json',
+    'state-versions.json',
     'admin/etcd-client.pem',
     'admin/etcd-client-key.pem',
     'admin/etcd-login',
@@ -51,7 +52,13 @@ export const coordinatorFiles = {
     'tokens/etcd0.json',
   ],
   /** Commands keep working. */
-  tolerated: ['admin/etcd-login-since', 'audit.jsonl', 'backup-receipt.json', 'converge-file'],
+  tolerated: [
+    'admin/etcd-login-since',
+    'audit.jsonl',
+    'backup-receipt.json',
+    'converge-file',
+    'local-receipt.json',
+  ],
 };
 
 export const agentFiles = {
@@ -95,6 +102,8 @@ export const agentFiles = {
   tolerated: [
     'boot-permit',
     'certificates/running-authorities.json',
+    'coordinator.state',
+    'coordinator-state.json',
     'dependent-units.json',
     'disk-rollback.json',
     'dispute.json',

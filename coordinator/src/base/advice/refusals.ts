@@ -44,9 +44,12 @@ export const refusalAdvice = {
   finishAdoption: () => ({
     next: `${coordinator()} adopt finish   # after this, adopt undo is no longer possible`,
   }),
-  noRecoveryFile: () => ({ next: `${suggestedStageCommand('backup init')} --recovery-file FILE` }),
-  noBackupDestination: () => ({
-    next: `add snapshots.s3 to cluster.yaml, then: ${suggestedStageCommand('backup init -f cluster.yaml')} --recovery-file FILE`,
+  noRecoveryFile: () => ({ next: `${suggestedStageCommand('backup init')} --recovery-file recovery.txt` }),
+  enableAgentCopies: () => ({
+    next: `${coordinator()} backup init --recovery-file FILE   # with the existing recovery file; the agents then keep a copy`,
+  }),
+  addDestinationToRecoveryFile: () => ({
+    next: `${coordinator()} backup init --recovery-file FILE   # adds the bucket to the existing recovery file`,
   }),
   rotateRecoveryFile: () => ({
     next: `${coordinator()} backup init --rotate --recovery-file NEWFILE   # keep the previous file for the existing backups`,

@@ -152,11 +152,11 @@ It exits with code 3 if the result is incomplete.`,
       "manage the recovery file and the S3 backup of the coordinator's state; to back up etcd, use snapshot",
   }),
   'backup init': defineSubcommand({
-    summary: 'create the recovery file, which decrypts the snapshots and the state in S3',
+    summary: 'create the recovery file, which decrypts the backups on the agents and in S3',
     options: {
       recoveryFile: stringOption(
         '--recovery-file <file>',
-        'file to create, outside the state directory',
+        'file to create outside the state directory, or the existing file',
       ).required(),
       file: stringOption('-f, --file <file>', 'topology file with snapshots.s3, if that is not applied yet'),
       rotate: flagOption(
@@ -165,13 +165,15 @@ It exits with code 3 if the result is incomplete.`,
       ),
     },
     examples: [
-      'backup init --recovery-file prod.recovery -f cluster.yaml',
+      'backup init --recovery-file prod.recovery',
       'backup init --rotate --recovery-file prod-2.recovery',
     ],
   }),
   'backup state': defineSubcommand({
-    summary: 'upload the state directory now; commands that change it do this automatically',
-    options: {},
+    summary: 'back up the state directory now; commands that change it do this automatically',
+    options: {
+      discardNewer: flagOption('--discard-newer', "also replace the agents' copies that have newer changes"),
+    },
     examples: ['backup state', 'backup state -o json'],
     skipsStateBackup: true,
   }),
@@ -270,10 +272,13 @@ the same command again. To roll back, run coordinator restore undo.`,
     examples: ['state export coordinator.state', 'state export coordinator.state --passphrase-file pass'],
   }),
   'state import': defineSubcommand({
-    summary: 'import a state export, or the backup s3:latest or s3:NAME, into a new state directory',
+    summary:
+      "import an export, an agent's copy, or the backup s3:latest or s3:NAME into a new state directory",
+    // The operator may yet import a newer copy.
+    agentCopies: 'never',
     options: { file: positionalArgument('<file>'), passphraseFile, ...bucketOptions },
     examples: [
-      'state import coordinator.state',
+      'state import /var/lib/etcd-agent/coordinator.state --recovery-file prod.recovery',
       'state import s3:latest --recovery-file prod.recovery --credentials-file s3.ini',
     ],
   }),

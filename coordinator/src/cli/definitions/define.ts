@@ -46,7 +46,11 @@ export interface CommandDefinition<Options> {
   readonly resumesOutage?: true;
   /** Skips the backup of a changed state directory that follows a command. Also set it if the command uses none. */
   readonly skipsStateBackup?: boolean;
+  /** When that backup includes the agents' copies. The default is `onChange`, because a dead host delays it. */
+  readonly agentCopies?: AgentCopyTrigger;
 }
+
+export type AgentCopyTrigger = 'always' | 'onChange' | 'never';
 
 export function defineCommand<Options>(
   definition: CommandDefinition<Options> & TopLevelCommand,

@@ -19,6 +19,8 @@ export const securityCommands = {
   }),
   'certs renew': defineSubcommand({
     summary: 'renew certificates, keeping their keys; no restart is needed',
+    // The daily timer runs this command.
+    agentCopies: 'always',
     options: {
       nodes: positionalArgument('[nodes...]'),
       due: flagOption('--due', 'renew only certificates past two thirds of their lifetime'),

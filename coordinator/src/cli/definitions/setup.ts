@@ -183,7 +183,7 @@ To install without ssh, copy the package to each host and run as root:
         'converge',
         stringOption(
           '--recovery-file <file>',
-          'where to write the key to the S3 backups; ignored once the key exists',
+          'where to write the key to the backups on the agents and in S3; an existing key is kept',
         ),
       ),
       ...sshOptions((option) => requiresFlag('converge', option)),

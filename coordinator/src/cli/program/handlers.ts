@@ -71,7 +71,7 @@ export const commandHandlers: {
   'snapshot prune': async () => (await import('../commands/backup/snapshot-prune.js')).snapshotPruneHandler,
   'backup init': async () => (await import('../commands/backup/backup.js')).backupInitHandler,
   'backup state': async () => (await import('../commands/backup/backup.js')).backupStateHandler,
-  'backup verify': async () => (await import('../commands/backup/backup.js')).backupVerifyHandler,
+  'backup verify': async () => (await import('../commands/backup/backup-verify.js')).backupVerifyHandler,
   restore: async () => (await import('../commands/recovery/restore.js')).restoreHandler,
   'restore undo': async () => (await import('../commands/recovery/restore.js')).restoreUndoHandler,
   migrate: async () => (await import('../commands/adopt/migrate.js')).migrateHandler,

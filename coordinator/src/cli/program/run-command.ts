@@ -10,6 +10,7 @@ import type { CommandContext } from '../../base/context.js';
 import { exitCodes, Failure } from '../../base/failure.js';
 import { setNoticeListener, showNotice } from '../../base/notices.js';
 import { removeTemporaryDirectories } from '../../base/temporary-directories.js';
+import type { AgentCopyTrigger } from '../definitions/define.js';
 import { type CommandDefinition, manualStagesHelpGroup, readOptions } from '../definitions/define.js';
 import { type CliOptions, type CommandName, definitions } from '../definitions/index.js';
 import { outputFormatOption } from '../definitions/shared-options.js';
@@ -63,7 +64,8 @@ export async function runCommand<Name extends CommandName>(name: Name, parsed: C
     for (const each of errors) writeStderr(formatFailure(each).text);
     process.exitCode = formatFailure(error).exitCode;
   }
-  if (context?.usedStateDir && !definition.skipsStateBackup) await backUpIfLocked(context);
+  if (context?.usedStateDir && !definition.skipsStateBackup)
+    await backUpIfLocked(context, definition.agentCopies);
 }
 
 function reportOutage({ outage }: Cancellation): void {
@@ -131,9 +133,9 @@ async function createContext(
 }
 
 /** Loads the backup code only if the command locked a state directory that has a backup key. */
-async function backUpIfLocked(context: CommandContext): Promise<void> {
+async function backUpIfLocked(context: CommandContext, trigger: AgentCopyTrigger | undefined): Promise<void> {
   const { hasLockedStateDir } = await import('../../store/state/state-dir.js');
   const { stateDir } = context;
   if (hasLockedStateDir(stateDir) && existsSync(join(stateDir, 'backup-key.json')))
-    await (await import('../commands/backup/after-change.js')).backUpChangedState(context);
+    await (await import('../commands/backup/after-change.js')).backUpChangedState(context, trigger);
 }

@@ -23,6 +23,7 @@ import { releaseDigestSchema } from '../../store/state/release-digests.js';
 import { savedSnapshotSchema } from '../../store/state/saved-snapshots.js';
 import { parseJson } from '../../store/state/state-dir.js';
 import type { StateFiles } from '../../store/state/state-encryption.js';
+import { stateVersionsSchema } from '../../store/state/state-versions.js';
 import { authRecordSchema } from '../auth/auth-drift.js';
 import { ownerSchema } from '../secrets/claim-prefix.js';
 
@@ -33,6 +34,7 @@ const schemas: readonly (readonly [path: RegExp, schema: z.ZodType])[] = [
   [/^snapshots\.json$/, z.array(savedSnapshotSchema)],
   [/^before-adoption\.json$/, originalsSchema],
   [/^backup-key\.json$/, backupKeySchema],
+  [/^state-versions\.json$/, stateVersionsSchema],
   [/^s3-owner\.json$/, ownerSchema],
   [/^admin\/auth\.json$/, authRecordSchema],
   [/^ca\/adopted\.json$/, adoptedSchema],

@@ -80,9 +80,9 @@ function findProblems(summary: ClusterSummary): ClusterProblem[] {
     ...findSecurityProblems(summary),
     ...findBackupProblems(summary),
     ...findHealingNotes(summary),
-    ...findStateDirNotes(summary),
     ...findDifferentBuilds(summary),
     ...findClientNotes(summary),
+    ...findStateDirNotes(summary),
   ]);
 }
 

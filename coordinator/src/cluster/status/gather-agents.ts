@@ -181,6 +181,7 @@ function queryAgent(
     webhook: webhook && queryWebhookStatus(link),
     log: snapshots?.continuous ? optional(link.call('peer.archive', {})) : undefined,
     diskBudget: optional(link.call('disk.budget', {})),
+    stateCopy: optional(link.call('stateCopy.describe', {})),
     caKeyFiles: isAdopted ? queryCaKeyFiles(link) : undefined,
     lacksRevocations: optional(lacksRevocations(link, revoked)),
   });

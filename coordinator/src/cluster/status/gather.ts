@@ -2,7 +2,7 @@
 
 import { isConnectFailure } from '@etcd-agent/etcd';
 import { certificateSha256, splitCertificates } from '@etcd-agent/pki';
-import { ignoreErrors } from '@etcd-agent/platform';
+import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { Failure } from '../../base/failure.js';
 import { runningCommand } from '../../store/audit/audit-log.js';
@@ -33,6 +33,7 @@ import { checkStateDir } from '../state-check/check-state.js';
 import { gatherSnapshotScheduleHistory, gatherUploadFacts } from './backups/gather-uploads.js';
 import type { SnapshotScheduleHistory } from './backups/scheduled-snapshots.js';
 import { type StateBackupStatus, stateBackupStatus } from './backups/state-backup.js';
+import { gatherStateCopyFacts, type StateCopyFacts } from './backups/state-copies.js';
 import type { UploadFacts } from './backups/uploaded-snapshots.js';
 import { type AgentsView, viewAgents } from './gather-agents.js';
 import type { HardeningFacts } from './security/hardening.js';
@@ -151,6 +152,7 @@ interface StateDirFacts {
   readonly topologyFile?: string | undefined;
   readonly isRebuilding: boolean;
   readonly backup: StateBackupStatus | undefined;
+  readonly copies?: StateCopyFacts | undefined;
 }
 
 async function gatherStateDirFacts(cluster: Cluster): Promise<StateDirFacts> {
@@ -162,6 +164,7 @@ async function gatherStateDirFacts(cluster: Cluster): Promise<StateDirFacts> {
     topologyFile: await storedTopologyFile(cluster.state),
     isRebuilding: (await readLostClusterRecord(cluster.state)) !== undefined,
     backup: await stateBackupStatus(cluster).catch(ignoreErrors(DamagedStateFailure)),
+    copies: await gatherStateCopyFacts(cluster.state).catch(ignoreErrors(DamagedStateFailure, FileError)),
   };
 }
 

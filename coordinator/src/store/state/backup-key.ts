@@ -9,12 +9,14 @@ import type { StateDir } from './state-dir.js';
 
 const backupKeyFile = 'backup-key.json';
 
+export const noDestination = 'none';
+
 export const backupKeySchema = z.strictObject({
   /** An `age` public key. */
   recipient: z.string().startsWith('age1'),
   passphrase: z.string().min(1),
   createdAt: instantSchema,
-  /** The `destinationDigest` of the destination in the recovery file. */
+  /** The `destinationDigest` of the destination in the recovery file, or `noDestination`. */
   destination: z.string().optional(),
 });
 export type BackupKey = z.infer<typeof backupKeySchema>;

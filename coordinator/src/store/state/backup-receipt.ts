@@ -8,6 +8,7 @@ import * as z from 'zod';
 import { Failure } from '../../base/failure.js';
 import type { StateDir } from './state-dir.js';
 import type { StateFiles } from './state-encryption.js';
+import { stateVersionsFile } from './state-versions.js';
 
 const fileName = 'backup-receipt.json';
 
@@ -35,9 +36,11 @@ export function saveBackupReceipt(state: StateDir, receipt: BackupReceipt): Prom
 
 /**
  * Ignores the audit log and the snapshot index. Otherwise, a refused command in a stale copy of the state directory
- * would make that copy the newest backup.
+ * would make that copy the newest backup. The list of versions contains the digest, so only its presence counts.
  */
 export function stateDigest({ 'audit.jsonl': _, 'snapshots.json': __, ...files }: StateFiles): string {
-  const entries = Object.entries(files).sort(([a], [b]) => (a < b ? -1 : 1));
+  const entries = Object.entries(files)
+    .map(([path, text]) => [path, path === stateVersionsFile ? '' : text] as const)
+    .sort(([a], [b]) => (a < b ? -1 : 1));
   return createHash('sha256').update(JSON.stringify(entries)).digest('hex');
 }

@@ -17,6 +17,7 @@ import { readStateFile } from './read-state-file.js';
 
 const lostStateSteps = [
   `if you have lost the state directory of a running cluster, do not create a new one; ${importStateAdvice}`,
+  'if you have a recovery file, copy /var/lib/etcd-agent/coordinator.state from a node: coordinator --state NEWDIR state import coordinator.state --recovery-file FILE',
   'if you have state backups in S3: coordinator --state NEWDIR state import s3:latest --recovery-file FILE --credentials-file FILE',
   noStateExportAdvice,
 ];

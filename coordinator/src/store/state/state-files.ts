@@ -4,7 +4,7 @@ import type { StateDir } from './state-dir.js';
 import type { StateFiles } from './state-encryption.js';
 
 const topLevel =
-  /^(cluster\.yaml|audit\.jsonl|(snapshots|bootstrap.*|before-adoption|backup-key|s3-owner)\.json)$/;
+  /^(cluster\.yaml|audit\.jsonl|(snapshots|bootstrap.*|before-adoption|backup-key|s3-owner|state-versions)\.json)$/;
 const folders = ['ca', 'admin', 'link', 'nodes', 'tokens', 'cfssl', 'releases'] as const;
 
 /** The result is consistent only while the caller holds the state lock. */

@@ -34,6 +34,7 @@ export {
 } from './layout.js';
 export { isOffsiteError, OFFSITE_ERROR_KINDS, OffsiteError, type OffsiteErrorKind } from './offsite-error.js';
 export {
+  destinationLines,
   formatRecoveryFile,
   lastRecoveryText,
   parseRecoveryFile,

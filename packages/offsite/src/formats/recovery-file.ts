@@ -29,12 +29,19 @@ export function formatRecoveryFile(recovery: RecoveryFile): string {
     '#',
     field('cluster', cluster),
     field('passphrase', recovery.passphrase),
-    ...destinationFields.flatMap((name) => (destination?.[name] ? [field(name, destination[name])] : [])),
-    ...(destination?.ca ? trimmedLines(destination.ca.trim()).map((line) => field('ca', line)) : []),
+    ...(destination === undefined ? [] : destinationLines(destination)),
     field('public key', recovery.recipient),
     recovery.identity,
     '',
   ].join('\n');
+}
+
+/** The lines may appear anywhere in the file. */
+export function destinationLines(destination: S3Destination): string[] {
+  return [
+    ...destinationFields.flatMap((name) => (destination[name] ? [field(name, destination[name])] : [])),
+    ...(destination.ca ? trimmedLines(destination.ca.trim()).map((line) => field('ca', line)) : []),
+  ];
 }
 
 /** @throws {OffsiteError} `invalidFile` */

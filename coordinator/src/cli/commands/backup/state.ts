@@ -1,4 +1,4 @@
-import { nextStep } from '../../../base/advice/next-step.js';
+import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
@@ -17,6 +17,7 @@ import { stateFilePaths } from '../../../store/state/state-files.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { withStateDamage } from '../damaged-state.js';
 import { readPassphrase } from '../passphrase.js';
+import { newerCopyNotes } from './copy-notes.js';
 
 export async function exportStateHandler(
   context: CommandContext,
@@ -42,7 +43,7 @@ export async function importStateHandler(
 ): Promise<CommandView> {
   const { file } = flags;
   if (file.startsWith('s3:') && flags.passphraseFile === undefined) {
-    const { backup } = await (await import('./backup.js')).fetchStateBackup(context, file, flags);
+    const { backup } = await (await import('./backup-verify.js')).fetchStateBackup(context, file, flags);
     await createStateFromFiles(context.stateDir, backup.files, backup.name);
     context.terminal.show(`imported ${backup.name}, the state as of ${backup.at}`);
   } else await unpackStateExport(context, file, () => passphraseOf(flags));
@@ -52,11 +53,11 @@ export async function importStateHandler(
   // A damaged export is still imported, because it may hold the only copy of the other files.
   return withStateDamage(
     context.stateDir,
-    viewOf('StateImport', context, headline, { ...result, notes: [] }),
+    viewOf('StateImport', context, headline, { ...result, notes: [] }, flags.recoveryFile),
   );
 }
 
-/** A state backup that was downloaded by other means is opened with the passphrase in the recovery file. */
+/** An agent's copy, or a state backup that was downloaded by other means, is opened with the passphrase in the recovery file. */
 async function passphraseOf(flags: CliOptions<'state import'>): Promise<string> {
   if (flags.recoveryFile === undefined || flags.passphraseFile !== undefined)
     return readPassphrase(flags.passphraseFile, { confirm: false });
@@ -80,39 +81,58 @@ function viewOf(
   { stateDir }: CommandContext,
   headline: string,
   result: StateRefreshResult,
+  recoveryFile?: string,
 ): CommandView {
-  const { generation, newer, changes, responded, silent, notes } = result;
+  const { generation, newer, changes, silent, notes } = result;
   const unreachable = silent.map(({ failure }) => failure.parts.what);
-  const incomplete = silent.some(({ failure }) => failure instanceof OutdatedCaFailure)
-    ? refusalAdvice.stateCaOutdated()
-    : responded === 0
-      ? {
-          cause:
-            'none of the agents recorded in this state directory responded; if nodes were enrolled or the agent CA was rotated after the export, import a newer export',
-          next: `${coordinator()} state refresh   # once the agents are reachable; if all their addresses have changed, add -f with the current topology`,
-        }
-      : {
-          cause: 'an unreachable agent may have a newer cluster configuration',
-          next: `${coordinator()} state refresh   # once all agents are reachable`,
-        };
+  const newerCopies = result.newerCopies.map(({ nodeAddress }) => nodeAddress.name);
   return {
-    document: { kind, state: stateDir, generation, newer, changes, unreachable },
+    document: { kind, state: stateDir, generation, newer, changes, unreachable, newerCopies },
     table: [headline, ...changes.map((change) => `  ${change}`)].join('\n'),
-    exit: silent.length === 0 ? 'ok' : 'unreachable',
+    exit: silent.length > 0 ? 'unreachable' : newerCopies.length > 0 ? 'degraded' : 'ok',
     notes: [
       ...unreachable.map((what) => `warning: ${what}`),
       ...(newer ? [notRefreshed] : []),
       ...notes,
-      ...(silent.length === 0
-        ? [nextStep(`${coordinator()} status`)]
-        : [incomplete.cause, nextStep(incomplete.next)]),
-      ...(silent.length > 0 && responded === 0
-        ? [
-            `or: ${coordinator()} rebuild   # only if every host is permanently lost; see docs/guides/lost-cluster.md`,
-          ]
-        : []),
+      ...(newerCopies.length > 0
+        ? newerCopyNotes(result.newerCopies, stateDir, recoveryFile)
+        : nextSteps(result)),
     ],
   };
+}
+
+function nextSteps({ silent, responded }: StateRefreshResult): OutputNote[] {
+  if (silent.length === 0) return [nextStep(`${coordinator()} status`)];
+  const rebuild = `or: ${coordinator()} rebuild   # only if every host is permanently lost; see docs/guides/lost-cluster.md`;
+  if (silent.some(({ failure }) => failure instanceof OutdatedCaFailure)) {
+    const { cause, next } = refusalAdvice.stateCaOutdated();
+    return [cause, nextStep(next), ...(responded === 0 ? [rebuild] : [])];
+  }
+  if (responded === 0)
+    return [
+      'none of the agents recorded in this state directory responded; if nodes were enrolled or the agent CA was rotated after the export, import a newer export',
+      nextStep(
+        `${coordinator()} state refresh   # once the agents are reachable; if all their addresses have changed, add -f with the current topology`,
+      ),
+      rebuild,
+    ];
+  const refresh = `${coordinator()} state refresh`;
+  if (responded <= silent.length)
+    return [
+      'an unreachable agent may have a newer cluster configuration',
+      nextStep(`${coordinator()} status   # if hosts are lost, shows how to recover the quorum`),
+      `if they return: ${refresh}`,
+    ];
+  const nodes = silent.map(({ nodeAddress }) => nodeAddress.name);
+  const replace = [
+    `${coordinator()} topology > cluster.yaml   # edit the address if it has changed`,
+    ...nodes.map((node) => `${coordinator()} token ${node} --replace`),
+    `${coordinator()} apply -f cluster.yaml --converge --package etcd-agent_*.deb`,
+  ];
+  return [
+    `if ${nodes.join(', ')} is lost, replace it with a new host; if it returns instead, run: ${refresh}`,
+    nextStep(replace.join('\n')),
+  ];
 }
 
 const notRefreshed =

@@ -3,6 +3,7 @@
 import { resolve } from 'node:path';
 import { setConvergeFile, suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { nextStep } from '../../../base/advice/next-step.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { durationText } from '../../../base/durations.js';
@@ -123,9 +124,12 @@ function convergeView(
     ...stagesDocument(outcome),
     warnings: warningsOf(plan, subject),
   };
+  const hasBucket = reading.topology.snapshots?.s3 !== undefined;
   const keyNotes = plan.stages
     .slice(0, done)
-    .flatMap((stage) => (stage.name === 'backup-key' ? recoveryFileNotes(stage.recoveryFile) : []));
+    .flatMap((stage) =>
+      stage.name === 'backup-key' ? recoveryFileNotes(stage.recoveryFile, hasBucket) : [],
+    );
   if (outcome.kind === 'failed') {
     const view = failedStageView(outcome, resume);
     return { ...view, document, notes: [...keyNotes, ...view.notes] };
@@ -148,7 +152,7 @@ function convergeView(
       ...plan.stages.flatMap((stage) => (stage.name === 'apply' ? pkiNotes(stage.apply.plan) : [])),
       ...keyNotes,
       ...(plan.stages[0]?.name === 'init' && keyNotes.length === 0
-        ? [`back up the state directory: ${coordinator()} state export FILE`]
+        ? [`back up the state directory: ${refusalAdvice.noRecoveryFile().next}`]
         : []),
       ...(done > 0 || down.length > 0 ? [nextStep(`${coordinator()} status`)] : []),
     ],

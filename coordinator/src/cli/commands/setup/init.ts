@@ -20,7 +20,7 @@ export async function initHandler(
   const nodes = topology.nodes.map(({ name }) => name);
   return {
     document: { kind: 'Init', cluster: topology.name, state: stateDir, nodes, warnings },
-    table: `Cluster ${topology.name} initialized in ${stateDir}: 3 CAs, ${nodes.length} nodes. Back up the state directory: ${coordinator()} state export FILE`,
+    table: `Cluster ${topology.name} initialized in ${stateDir}: 3 CAs, ${nodes.length} nodes. Back up the state directory: ${coordinator()} backup init --recovery-file FILE`,
     notes: [
       ...warnings.map(({ where, path, message }) => `warning: ${where}: ${path} ${message}`),
       ...(inspectedClusterId(reading) === undefined

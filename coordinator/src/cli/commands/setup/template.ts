@@ -43,7 +43,7 @@ export async function templateHandler(
 }
 
 function templateView(text: string, then: string, warnings: readonly string[]): CommandView {
-  const apply = `${coordinator()} apply -f cluster.yaml --converge --package FILE`;
+  const apply = `${coordinator()} apply -f cluster.yaml --converge --package FILE --recovery-file recovery.txt`;
   return {
     document: { kind: 'TopologyTemplate', text },
     table: text.trimEnd(),

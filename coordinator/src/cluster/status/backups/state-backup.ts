@@ -1,8 +1,10 @@
 /** Determines whether the bucket has the current state, from local files only. */
 
-import { destinationDigest, readBackupKey } from '../../../store/state/backup-key.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { destinationDigest, noDestination, readBackupKey } from '../../../store/state/backup-key.js';
 import { readBackupReceipt, stateDigest } from '../../../store/state/backup-receipt.js';
 import { readStateFiles } from '../../../store/state/state-files.js';
+import { readStateVersions } from '../../../store/state/state-versions.js';
 import { readLostClusterRecord } from '../../record/bootstrapped-record.js';
 import type { Cluster } from '../../record/open-cluster.js';
 
@@ -14,6 +16,8 @@ export interface StateBackupStatus {
   readonly error: string | null;
   /** Whether the destination has changed since the recovery file was written. */
   readonly recoveryFileOutdated: boolean;
+  /** Set if the recovery file was written before the topology had a bucket. */
+  readonly recoveryFileLacksBucket?: true;
 }
 
 /** Returns undefined if the topology has no S3 destination. */
@@ -32,11 +36,28 @@ export async function stateBackupStatus({
     uploadedAt: receipt.uploads.at(-1) ?? null,
     error: receipt.error ?? null,
     recoveryFileOutdated: key?.destination !== undefined && key.destination !== destinationDigest(settings),
+    ...(key?.destination === noDestination && { recoveryFileLacksBucket: true as const }),
   };
   if (key === undefined) return { state: 'noKey', ...details };
   if (lost !== undefined) return { state: 'suspended', ...details };
   const isCurrent = receipt.sha256 === stateDigest(await readStateFiles(state));
   return { state: isCurrent ? 'current' : 'pending', ...details };
+}
+
+/** Compares the state with the last version that was offered to the agents. */
+export async function agentCopyStatus({
+  state,
+}: Cluster): Promise<'off' | 'suspended' | 'changed' | 'unchanged'> {
+  const versions = await readStateVersions(state);
+  if (versions === undefined || (await readBackupKey(state)) === undefined) return 'off';
+  if ((await readLostClusterRecord(state)) !== undefined) return 'suspended';
+  return versions.at(-1)?.digest === stateDigest(await readStateFiles(state)) ? 'unchanged' : 'changed';
+}
+
+export function outdatedRecoveryFile(status: StateBackupStatus): { cause: string; next: string } {
+  return status.recoveryFileLacksBucket
+    ? { cause: 'the recovery file does not name the bucket', ...refusalAdvice.addDestinationToRecoveryFile() }
+    : { cause: 'the recovery file names the previous S3 destination', ...refusalAdvice.rotateRecoveryFile() };
 }
 
 export function stateBackupLine({ state, uploadedAt, error }: StateBackupStatus): string {

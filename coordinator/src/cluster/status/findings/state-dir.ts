@@ -1,12 +1,13 @@
 /** Problems with the coordinator's state directory. */
 
 import { commandAction, problemOf } from '@etcd-agent/protocol';
-import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { damageRemedy, describeDamage } from '../../../store/state/damaged-file.js';
+import { outdatedRecoveryFile } from '../backups/state-backup.js';
 import type { ClusterSummary } from '../cluster-summary.js';
-import { advisedActions, coordinatorAction } from './actions.js';
+import { advisedActions } from './actions.js';
 import type { ClusterProblem } from './problem-ids.js';
+import { findMissingStateCopy } from './state-copies.js';
 
 export function findStateDamage({ facts }: ClusterSummary): ClusterProblem[] {
   if (facts.stateDir?.damage === undefined) return [];
@@ -22,8 +23,8 @@ export function findStateDamage({ facts }: ClusterSummary): ClusterProblem[] {
   ];
 }
 
-export function findStateDirNotes({ facts: { stateDir } }: ClusterSummary): ClusterProblem[] {
-  const { exposedKeys = [], backup } = stateDir ?? {};
+export function findStateDirNotes(summary: ClusterSummary): ClusterProblem[] {
+  const { exposedKeys = [], backup } = summary.facts.stateDir ?? {};
   const notes: ClusterProblem[] = [];
   if (exposedKeys.length > 0)
     notes.push(
@@ -34,26 +35,17 @@ export function findStateDirNotes({ facts: { stateDir } }: ClusterSummary): Clus
         actions: [commandAction(`chmod 600 ${exposedKeys.map(shellQuote).join(' ')}`)],
       }),
     );
-  if (backup?.state === 'pending' || backup?.state === 'noKey')
-    notes.push(
-      problemOf('stateNotBackedUp', {
-        severity: 'note',
-        cause: 'the bucket does not have the current state directory',
-        consequence: 'Losing this host could lose the CAs',
-        actions:
-          backup.state === 'pending'
-            ? [coordinatorAction('backup state')]
-            : advisedActions(refusalAdvice.noRecoveryFile().next),
-      }),
-    );
-  if (backup?.recoveryFileOutdated)
+  notes.push(...findMissingStateCopy(summary));
+  if (backup?.recoveryFileOutdated) {
+    const { cause, next } = outdatedRecoveryFile(backup);
     notes.push(
       problemOf('recoveryFileOutdated', {
         severity: 'note',
-        cause: 'the recovery file names the previous S3 destination',
+        cause,
         consequence: 'A rebuild would not find the new backups',
-        actions: advisedActions(refusalAdvice.rotateRecoveryFile().next),
+        actions: advisedActions(next),
       }),
     );
+  }
   return notes;
 }

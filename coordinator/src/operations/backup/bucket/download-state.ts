@@ -43,7 +43,8 @@ export async function openRecoveryBucket(
     throw new Failure({
       exit: 'usage',
       what: 'the recovery file names no S3 destination',
-      ...refusalAdvice.recoveryFileNeeded(),
+      cause: 'it was written before the topology had a bucket',
+      next: `${refusalAdvice.addDestinationToRecoveryFile().next}\nwithout a state directory, append the lines "# endpoint: URL", "# bucket: NAME", "# prefix: PREFIX", "# region: REGION" and "# addressing: path" to the file`,
     });
   const { Bucket } = await import('@etcd-agent/offsite');
   return new Bucket(destination, await readS3Credentials(credentialsFile), { attempts: 2 });

@@ -1,7 +1,10 @@
 import { existsSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { beforeEach, expect, it } from 'vitest';
+import { openCluster } from '../../../cluster/record/open-cluster.js';
+import { stateBackupStatus } from '../../../cluster/status/backups/state-backup.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
+import { readStateVersions, stateVersionsFile } from '../../../store/state/state-versions.js';
 import { addBucket, type FakeBucket } from '../../recovery/testing/fake-bucket.js';
 import { FakeCluster } from '../../recovery/testing/fake-cluster.js';
 import { replaceDuringTest } from '../../recovery/testing/test-state.js';
@@ -37,6 +40,35 @@ it('replaces the key only with --rotate and a new file', async () => {
   await rotate(next);
   expect(await storedKey()).not.toMatchObject({ recipient });
   await expect(init()).rejects.toThrow('already has a recovery file');
+});
+
+it('adds a later bucket to the recovery file, and keeps its key and its other lines', async () => {
+  const { state } = fake.cluster;
+  const topology = (await state.text('cluster.yaml'))!;
+  await fake.extendTopology('');
+  await init();
+  const before = `${readFileSync(bucket.recoveryFile, 'utf8')}# stored in the vault\n`;
+  writeFileSync(bucket.recoveryFile, before);
+  await state.write(topology, 'cluster.yaml');
+  const status = async () => stateBackupStatus(await openCluster(state.path));
+  expect(await status()).toMatchObject({ recoveryFileOutdated: true, recoveryFileLacksBucket: true });
+  expect(await init()).toMatchObject({ outcome: 'updated' });
+  expect(readFileSync(bucket.recoveryFile, 'utf8').startsWith(before)).toBe(true);
+  expect(await readRecoveryFile(bucket.recoveryFile)).toMatchObject({ destination: { bucket: 'backups' } });
+  expect(await status()).toMatchObject({ recoveryFileOutdated: false });
+  expect(await init()).toMatchObject({ outcome: 'unchanged' });
+});
+
+it("a key from an earlier release enables the agents' copies only with its recovery file, and not by a rotation", async () => {
+  const { state } = fake.cluster;
+  await init();
+  expect(await readStateVersions(state)).toEqual([]);
+  await state.remove(stateVersionsFile);
+  await expect(init(`${bucket.recoveryFile}.typo`)).rejects.toThrow('already has');
+  await rotate(`${bucket.recoveryFile}.next`);
+  expect(await readStateVersions(state)).toBeUndefined();
+  await init(`${bucket.recoveryFile}.next`);
+  expect(await readStateVersions(state)).toEqual([]);
 });
 
 it('never overwrites a file', async () => {

@@ -1,6 +1,7 @@
 /** Creates or rotates the backup key. The state refers to a key only after its recovery file is safely on disk. */
 
 import { randomBytes } from 'node:crypto';
+import { resolve } from 'node:path';
 import { stateBackupPrefix } from '@etcd-agent/offsite/formats';
 import { ignoreErrors } from '@etcd-agent/platform';
 import type { S3Settings } from '@etcd-agent/protocol';
@@ -12,10 +13,17 @@ import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.
 import { claimBucketPrefix } from '../../../cluster/secrets/claim-prefix.js';
 import { offsiteFailure, readS3Credentials, readS3Destination } from '../../../cluster/secrets/s3-access.js';
 import { appendAuditEntry } from '../../../store/audit/audit.js';
-import { destinationDigest, readBackupKey, saveBackupKey } from '../../../store/state/backup-key.js';
+import {
+  type BackupKey,
+  destinationDigest,
+  noDestination,
+  readBackupKey,
+  saveBackupKey,
+} from '../../../store/state/backup-key.js';
+import { updateLocalReceipt } from '../../../store/state/local-receipt.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
-import type { Topology } from '../../../store/topology/read.js';
-import { readRecoveryFile, writeRecoveryFile } from './recovery-file.js';
+import { enableAgentCopies } from '../../../store/state/state-versions.js';
+import { addRecoveryDestination, readRecoveryFile, writeRecoveryFile } from './recovery-file.js';
 
 export interface BackupInitRequest {
   readonly recoveryFile: string;
@@ -26,49 +34,96 @@ export interface BackupInitRequest {
 
 export interface BackupInitResult {
   readonly cluster: Cluster;
-  readonly outcome: 'created' | 'rotated' | 'unchanged';
+  /** `updated` means that the destination was added to the recovery file. */
+  readonly outcome: 'created' | 'rotated' | 'updated' | 'unchanged';
   readonly recipient: string;
+  readonly hasBucket: boolean;
 }
 
 export async function initBackup(
-  { stateDir, progress }: CommandContext,
-  { recoveryFile, file, rotate = false }: BackupInitRequest,
+  context: CommandContext,
+  request: BackupInitRequest,
 ): Promise<BackupInitResult> {
+  const { stateDir } = context;
+  const { file, rotate = false } = request;
   const cluster = await openCluster(stateDir);
-  const { state, topology } = cluster;
-  const settings = settingsOf(file === undefined ? topology : readEditedTopology(file, stateDir).topology);
+  const { state } = cluster;
+  const { snapshots } = file === undefined ? cluster.topology : readEditedTopology(file, stateDir).topology;
+  const settings = snapshots?.s3;
+  const hasBucket = settings !== undefined;
   return state.whileLocked('coordinator backup init', async () => {
     const existing = await readBackupKey(state);
-    if (existing !== undefined) {
-      const given = await readRecoveryFile(recoveryFile).catch(ignoreErrors(Failure));
-      if (given?.recipient === existing.recipient && !rotate)
-        return { cluster, outcome: 'unchanged', recipient: existing.recipient };
-      if (!rotate)
-        throw new Failure({
-          exit: 'refused',
-          what: `${topology.name} already has a recovery file, created at ${existing.createdAt}`,
-          ...refusalAdvice.rotateRecoveryFile(),
-        });
-    }
-    // A recovery file that names a mistyped destination, or the prefix of another cluster, would be useless.
+    const { recipient, outcome } =
+      existing === undefined || rotate
+        ? await createKey(context, cluster, settings, request.recoveryFile, existing)
+        : await reuseKey(context, cluster, settings, request.recoveryFile, existing);
+    // A user of S3 may keep the state away from the hosts on purpose, and a rotation is no change of mind.
+    const enabledCopies = !(outcome === 'rotated' && hasBucket) && (await enableAgentCopies(state));
+    if (outcome !== 'unchanged' || enabledCopies)
+      await appendAuditEntry(state, { action: 'backup init', outcome: 'ok', detail: { recipient, rotate } });
+    return { cluster, outcome, recipient, hasBucket };
+  });
+}
+
+type KeyOutcome = Pick<BackupInitResult, 'outcome' | 'recipient'>;
+
+async function createKey(
+  { stateDir, progress }: CommandContext,
+  { state, topology }: Cluster,
+  settings: S3Settings | undefined,
+  recoveryFile: string,
+  previous: BackupKey | undefined,
+): Promise<KeyOutcome> {
+  // A recovery file that names a mistyped destination, or the prefix of another cluster, would be useless.
+  const destination =
+    settings &&
+    (await progress.phase('Test the destination', () =>
+      testBackupDestination(settings, topology.name, state),
+    ));
+  const { generateAgeIdentity } = await import('@etcd-agent/offsite');
+  const { identity, recipient } = await generateAgeIdentity();
+  const passphrase = randomBytes(24).toString('base64url');
+  const recovery = { identity, recipient, passphrase, cluster: topology.name, destination };
+  await writeRecoveryFile(recoveryFile, recovery, stateDir);
+  await updateLocalReceipt(state, { recoveryFile: resolve(recoveryFile) });
+  // Once the key exists, a resumed `apply --converge` skips this stage.
+  if (previous === undefined) await enableAgentCopies(state);
+  await saveBackupKey(state, {
+    recipient,
+    passphrase,
+    createdAt: new Date().toISOString(),
+    destination: settings === undefined ? noDestination : destinationDigest(settings),
+  });
+  return { recipient, outcome: previous === undefined ? 'created' : 'rotated' };
+}
+
+/** Throws Failure unless `recoveryFile` holds the key. Adds the bucket to a file that names none. */
+async function reuseKey(
+  { progress }: CommandContext,
+  { state, topology }: Cluster,
+  settings: S3Settings | undefined,
+  recoveryFile: string,
+  key: BackupKey,
+): Promise<KeyOutcome> {
+  const { recipient } = key;
+  const given = await readRecoveryFile(recoveryFile).catch(ignoreErrors(Failure));
+  if (given?.recipient !== recipient)
+    throw new Failure({
+      exit: 'refused',
+      what: `${topology.name} already has a recovery file, created at ${key.createdAt}`,
+      cause: `${recoveryFile} is not that file`,
+      ...refusalAdvice.rotateRecoveryFile(),
+    });
+  if (settings === undefined) return { recipient, outcome: 'unchanged' };
+  if (given.destination === undefined) {
     const destination = await progress.phase('Test the destination', () =>
       testBackupDestination(settings, topology.name, state),
     );
-    const { generateAgeIdentity } = await import('@etcd-agent/offsite');
-    const { identity, recipient } = await generateAgeIdentity();
-    const passphrase = randomBytes(24).toString('base64url');
-    const recovery = { identity, recipient, passphrase, cluster: topology.name, destination };
-    await writeRecoveryFile(recoveryFile, recovery, stateDir);
-    const createdAt = new Date().toISOString();
-    await saveBackupKey(state, {
-      recipient,
-      passphrase,
-      createdAt,
-      destination: destinationDigest(settings),
-    });
-    await appendAuditEntry(state, { action: 'backup init', outcome: 'ok', detail: { recipient, rotate } });
-    return { cluster, outcome: existing === undefined ? 'created' : 'rotated', recipient };
-  });
+    await addRecoveryDestination(recoveryFile, destination);
+    await updateLocalReceipt(state, { recoveryFile: resolve(recoveryFile) });
+  } else if (key.destination !== noDestination) return { recipient, outcome: 'unchanged' };
+  await saveBackupKey(state, { ...key, destination: destinationDigest(given.destination ?? settings) });
+  return { recipient, outcome: 'updated' };
 }
 
 /** Throws Failure unless the coordinator can write to the bucket. With `owner`, also claims the cluster's prefix. */
@@ -88,13 +143,4 @@ export async function testBackupDestination(
     throw offsiteFailure(error, 'cannot write to the bucket');
   }
   return destination;
-}
-
-function settingsOf({ snapshots }: Topology): S3Settings {
-  if (snapshots?.s3 !== undefined) return snapshots.s3;
-  throw new Failure({
-    exit: 'usage',
-    what: 'the topology has no S3 destination',
-    ...refusalAdvice.noBackupDestination(),
-  });
 }

@@ -2,15 +2,18 @@
 import { access, constants, lstat, open, realpath, rm } from 'node:fs/promises';
 import { dirname, resolve, sep } from 'node:path';
 import {
+  destinationLines,
   formatRecoveryFile,
   lastRecoveryText,
   parseRecoveryFile,
   type RecoveryFile,
+  type S3Destination,
 } from '@etcd-agent/offsite/formats';
 import { missingAsUndefined } from '@etcd-agent/platform';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import { readInputFile } from '../../../base/input-file.js';
+import { localDisk } from '../../../base/local-disk.js';
 
 export function readRecoveryFile(file: string): Promise<RecoveryFile> {
   return readRecovery(file, (text) => text);
@@ -34,12 +37,31 @@ async function readRecovery(file: string, select: (text: string) => string): Pro
   }
 }
 
-/** Returns what the operator must know about a new recovery file. */
-export function recoveryFileNotes(file: string): string[] {
+/** Returns what the operator must know about a new or changed recovery file. */
+export function recoveryFileNotes(file: string, hasBucket: boolean): string[] {
+  const move = `Move ${file} off this host, for example to a password manager`;
+  if (!hasBucket)
+    return [
+      `${move}. You need it if this host is lost.`,
+      'Each agent keeps an encrypted copy of the state. Anyone who has the file and root on a node has the CA keys.',
+    ];
   return [
-    `Move ${file} off this host, for example to a password manager, and keep S3 credentials that can read the bucket with it.`,
-    'The backups cannot be restored without it. Anyone who has the file and can read the bucket has all data and the CA keys.',
+    `${move}, and keep S3 credentials that can read the bucket with it.`,
+    "The backups cannot be restored without it. It decrypts all data and the CA keys in the bucket, and any agent's copy of the state.",
   ];
+}
+
+/** Replaces the file atomically, and keeps everything that it contains. */
+export async function addRecoveryDestination(file: string, destination: S3Destination): Promise<void> {
+  try {
+    const path = await realpath(file);
+    if (!(await lstat(path)).isFile()) throw Object.assign(new Error(), { code: 'not a regular file' });
+    const bytes = await readInputFile(path, (why) => new Error(why));
+    const text = [bytes.toString('utf8').trimEnd(), ...destinationLines(destination), ''].join('\n');
+    await localDisk.files.writeAtomic(path, text, { mode: 0o600 });
+  } catch (error) {
+    throw cannotWrite(file, error as NodeJS.ErrnoException);
+  }
 }
 
 /** Throws Failure if a recovery file cannot or must not be created at this path. The state directory need not exist. */

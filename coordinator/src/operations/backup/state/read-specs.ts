@@ -3,7 +3,7 @@
  * directory was copied.
  */
 import { readCertificate } from '@etcd-agent/pki';
-import type { AdoptionStatus, MemberSpec, Revocations } from '@etcd-agent/protocol';
+import type { AdoptionStatus, AgentMethods, MemberSpec, Revocations, RpcResult } from '@etcd-agent/protocol';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { connectToAgents, type FailedAgent } from '../../../cluster/agents/query-agents.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';
@@ -21,6 +21,8 @@ interface SpecResponse {
   /** The agent's etcd user and password, if it has any. */
   readonly login: string | undefined;
   readonly revoked: Revocations | undefined;
+  readonly nodeAddress: NodeAddress;
+  readonly stateCopy: RpcResult<AgentMethods, 'stateCopy.describe'> | undefined;
 }
 
 export interface AgentSpecs {
@@ -84,15 +86,18 @@ export function isPinnedCertificate(certificate: string | undefined, agent: Agen
 
 async function querySpec(link: NodeLink): Promise<SpecResponse> {
   try {
-    const [{ spec }, { dataDir }, revocations, login, adoption] = await Promise.all([
+    const [{ spec }, { dataDir }, revocations, login, adoption, stateCopy] = await Promise.all([
       link.call('spec.get', {}),
       link.call('node.observe', {}),
       ignoreUnknownMethod(link.call('pki.revocations', {})),
       ignoreUnknownMethod(link.call('login.get', {})),
       ignoreUnknownMethod(link.call('adopt.status', {})),
+      ignoreUnknownMethod(link.call('stateCopy.describe', {})),
     ]);
     return {
       spec,
+      nodeAddress: link.nodeAddress,
+      stateCopy,
       certificate: link.certificate,
       login: login?.login ?? undefined,
       adoptionStage: adoption?.stage,

@@ -1,6 +1,7 @@
 /** Updates a stale state directory from the agents' member specs. The cluster itself is not modified. */
 
 import { isDeepStrictEqual } from 'node:util';
+import { ignoreErrors } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
@@ -18,7 +19,11 @@ import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { loginFile } from '../../../store/ca/etcd-login-file.js';
 import type { RevocationListName } from '../../../store/ca/ledger/ledger.js';
 import { addRevocations } from '../../../store/ca/ledger/ledger.js';
+import { stateDigest } from '../../../store/state/backup-receipt.js';
+import { DamagedStateFailure } from '../../../store/state/damaged-file.js';
 import type { ClusterRecord, NodeRecord } from '../../../store/state/records.js';
+import { readStateFiles } from '../../../store/state/state-files.js';
+import { extendVersions, isNewerCopy, readStateVersions } from '../../../store/state/state-versions.js';
 import { diffTopologies, formatDifference } from '../../../store/topology/changes/differences.js';
 import { topologyFromSpecs } from '../../../store/topology/from-specs.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
@@ -31,6 +36,7 @@ import {
   unknownSpecDigest,
 } from './plan/record-from-specs.js';
 import { type AgentSpecs, isPinnedCertificate, readAgentSpecs } from './read-specs.js';
+import type { AgentCopy } from './send-copies.js';
 
 export interface StateRefreshRequest {
   /**
@@ -48,6 +54,7 @@ export interface StateRefreshResult {
   readonly changes: readonly string[];
   readonly responded: number;
   readonly silent: readonly FailedAgent[];
+  readonly newerCopies: readonly AgentCopy[];
   readonly notes: readonly string[];
 }
 
@@ -98,6 +105,7 @@ export async function refreshState(
     changes: steps,
     responded: responses.size,
     silent: unreachable,
+    newerCopies: observed.newerCopies,
     notes,
   };
 }
@@ -116,7 +124,29 @@ async function observe(stateDir: string, file: string | undefined) {
       .filter((serial) => !known[list].includes(serial));
   const revoked = { etcd: missing('etcd'), peer: missing('peer') };
   const login = await missingLogin(cluster, agents);
-  return { cluster, stored, agents, revoked, login, update: await updateOf(cluster, stored, agents) };
+  const newerCopies = await findNewerCopies(cluster, agents);
+  return {
+    cluster,
+    stored,
+    agents,
+    revoked,
+    login,
+    newerCopies,
+    update: await updateOf(cluster, stored, agents),
+  };
+}
+
+/** Returns the newest first. The specs do not reveal them, because many changes keep the generation. */
+async function findNewerCopies({ state }: Cluster, { responses }: AgentSpecs): Promise<AgentCopy[]> {
+  const recorded = (await readStateVersions(state).catch(ignoreErrors(DamagedStateFailure))) ?? [];
+  const versions = extendVersions(recorded, stateDigest(await readStateFiles(state)));
+  return [...responses.values()]
+    .flatMap(({ nodeAddress, stateCopy }) =>
+      stateCopy?.version ? [{ nodeAddress, path: stateCopy.path, version: stateCopy.version }] : [],
+    )
+    .filter(({ version }) => isNewerCopy(version, versions))
+    .sort((a, b) => b.version.counter - a.version.counter)
+    .map(({ nodeAddress, path }) => ({ kind: 'newer', nodeAddress, path }));
 }
 
 /** Returns the login of an agent that has the newest spec, unless the state directory has the same login. */

@@ -10,6 +10,7 @@ import { readIntactStateFiles } from '../../../cluster/state-check/check-state.j
 import { appendAuditEntry } from '../../../store/audit/audit.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { saveBackupReceipt, stateDigest } from '../../../store/state/backup-receipt.js';
+import { updateLocalReceipt } from '../../../store/state/local-receipt.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import {
   decryptStateFiles,
@@ -43,6 +44,7 @@ export async function writeStateExport(
       encryptStateFiles(files, topology.name, passphrase),
     );
     await writeNew(file, encrypted);
+    await updateLocalReceipt(state, { exported: stateDigest(files) });
     await appendAuditEntry(state, { action: 'state export', outcome: 'ok', detail: { file } });
   });
   return topology.name;
@@ -80,6 +82,7 @@ export async function createStateFromFiles(
     // The imported state may be old, so it must not become the newest backup until a command changes it.
     if ('backup-key.json' in files)
       await saveBackupReceipt(state, { sha256: stateDigest(files), uploads: [] });
+    await updateLocalReceipt(state, { exported: stateDigest(files) });
     await writeStateFiles(state, files);
     await appendAuditEntry(state, {
       action: loggedActions.stateImport,

@@ -38,7 +38,7 @@ export interface ConvergeFacts {
   readonly desired: readonly NodeAddress[];
   readonly lifecycle: 'noState' | 'initialized' | 'running';
   readonly hosts: readonly HostSetupPlan[];
-  /** The recovery file to write, if a backup key must be created. */
+  /** The recovery file to write, if a backup key must be created or the file lacks the bucket. */
   readonly recoveryFile?: string | undefined;
   /** The nodes that `bootstrap` must start or add. */
   readonly joining: readonly string[];
@@ -88,7 +88,9 @@ export function planConvergeStages(facts: ConvergeFacts): ConvergePlan {
     });
   const { recoveryFile } = facts;
   if (recoveryFile !== undefined) {
-    const steps = [`create the key to the S3 backups and write it to ${recoveryFile}`];
+    const steps = [
+      `write ${target.snapshots?.s3 ? 'the backup key and the S3 destination' : 'the backup key'} to ${recoveryFile}`,
+    ];
     stages.push({ name: 'backup-key', recoveryFile, nodes: [], steps, effects: [] });
   }
   install('update-agents', false);

@@ -24,6 +24,7 @@ import { readRotation, readStandbyCas, rotationAdvice } from '../../../store/ca/
 import { caKeyId, readAuthority } from '../../../store/ca/signing-authority.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import type { OwnCa } from '../../../store/topology/schema/pki-settings.js';
+import { sendInterimCopies } from '../../backup/state/send-copies.js';
 import { listConnectedClients } from '../../rolling/connected-clients.js';
 import { downtimeWarning, type RestartFacts } from '../../rolling/plan/check-restarts.js';
 import type { AuditedSteps, Change, ChangeOutline, ResourceScope } from '../../runner/change.js';
@@ -194,6 +195,8 @@ export class CaRotationChange implements Change<Observed, CaRotationPlan, Rotate
       await withAgents(cluster, nodeAddresses, run, true).catch(async (error: unknown) => {
         throw await withRollbackAdvice(error, cluster);
       });
+      // The next stage may make the agents reject the credentials in their own copies.
+      if (stage !== stages.at(-1)) await sendInterimCopies(cluster);
     }
     return {
       behind: record.former.etcd === undefined ? [] : await this.applicationsBehind(cluster),

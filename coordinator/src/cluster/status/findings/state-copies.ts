@@ -1,0 +1,65 @@
+/** Decides whether the loss of the coordinator's host would lose the CA keys. */
+import { type Actions, problemOf, taskAction } from '@etcd-agent/protocol';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { newerCopyAdvice } from '../../../base/advice/state-copies.js';
+import { isNewerCopy } from '../../../store/state/state-versions.js';
+import type { StateCopyFacts } from '../backups/state-copies.js';
+import type { ClusterSummary } from '../cluster-summary.js';
+import { advisedActions, coordinatorAction } from './actions.js';
+import type { ClusterProblem } from './problem-ids.js';
+
+interface Gap {
+  readonly cause: string;
+  readonly actions: Actions;
+}
+
+/** Returns at most one note. */
+export function findMissingStateCopy({ facts }: ClusterSummary): ClusterProblem[] {
+  const gap = bucketGap(facts) ?? copyGap(facts) ?? recoveryFileGap(facts.stateDir?.copies);
+  if (gap === undefined) return [];
+  const consequence = 'Losing this host could lose the CAs';
+  return [problemOf('stateNotBackedUp', { severity: 'note', consequence, ...gap })];
+}
+
+/** The agents' copies do not replace the bucket's, which also survives the loss of every host. */
+function bucketGap({ stateDir }: ClusterSummary['facts']): Gap | undefined {
+  const cause = 'the bucket does not have the current state directory';
+  if (stateDir?.backup?.state === 'pending') return { cause, actions: [coordinatorAction('backup state')] };
+  if (stateDir?.backup?.state !== 'noKey' || stateDir.copies?.isExported) return undefined;
+  return { cause, actions: advisedActions(refusalAdvice.noRecoveryFile().next) };
+}
+
+function copyGap({ stateDir, record, agents, cluster, stale }: ClusterSummary['facts']): Gap | undefined {
+  if (stateDir?.copies === undefined || stateDir.isRebuilding || record?.completedAt === undefined)
+    return undefined;
+  const { digest, versions, hasKey, isExported } = stateDir.copies;
+  const copies = agents.reports.flatMap(({ node, stateCopy }) => (stateCopy ? [{ node, ...stateCopy }] : []));
+  const newer = versions && copies.find(({ version }) => version !== null && isNewerCopy(version, versions));
+  if (newer !== undefined) {
+    const { address } = cluster.nodeAddresses.find(({ name }) => name === newer.node)!;
+    return {
+      cause: `${newer.node} has a newer copy of the state directory`,
+      actions: advisedActions(newerCopyAdvice(stateDir.copies.stateDir, address, newer.path)),
+    };
+  }
+  if (isExported || stateDir.backup?.state === 'current' || stale !== undefined) return undefined;
+  if (copies.some(({ version }) => version?.digest === digest)) return undefined;
+  const cause = 'the CA keys have no current copy in a bucket, on an agent or in an export';
+  if (versions === undefined) {
+    const { next } = hasKey ? refusalAdvice.enableAgentCopies() : refusalAdvice.noRecoveryFile();
+    return { cause, actions: advisedActions(next) };
+  }
+  // An unreachable agent has its own problem, and may have the copy.
+  if (agents.reports.length === 0) return undefined;
+  const command = copies.length > 0 ? 'backup state' : 'state export coordinator.state';
+  const comment = copies.length > 0 ? undefined : 'the agents are too old to keep a copy';
+  return { cause, actions: [coordinatorAction(command, comment)] };
+}
+
+function recoveryFileGap(copies: StateCopyFacts | undefined): Gap | undefined {
+  if (copies?.recoveryFile === undefined) return undefined;
+  return {
+    cause: 'the recovery file is still on this host',
+    actions: [taskAction([], `move ${copies.recoveryFile} off this host, for example to a password manager`)],
+  };
+}

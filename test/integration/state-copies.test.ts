@@ -1,0 +1,170 @@
+/** The agents keep the coordinator's encrypted state. The tests run in order. */
+import { copyFileSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { beforeAll, expect, test } from 'vitest';
+import { runSuggestedCommand } from '../support/advice.js';
+import { expectExit, runProgram, type TestCluster, testCluster, waitFor } from '../support/index.js';
+import { releasedPrograms } from '../support/releases.js';
+import { needs } from '../tools/needs.js';
+
+let cluster: TestCluster;
+const path = (name: string) => join(cluster.dir, name);
+const copyOn = (node: string) => join(cluster.node(node).stateDir, 'coordinator.state');
+const copies = () => cluster.nodes.map((node) => node.read('agent', 'coordinator.state'));
+const run = (...args: string[]) => cluster.coordinator(args);
+const on = (state: string, ...args: string[]) => cluster.coordinator(args, { stateDir: path(state) });
+const withKey = (name = 'vault') => ['--recovery-file', path(name)];
+const issue = (name: string) => ['certs', 'client', name, '--out', path(name)];
+
+async function stateNotes(): Promise<string[]> {
+  const { problems } = JSON.parse((await cluster.must(['status', '-o', 'json'])).stdout);
+  return (problems as { id: string; cause: string }[]).flatMap(({ id, cause }) =>
+    id === 'stateNotBackedUp' ? cause : [],
+  );
+}
+
+beforeAll(async () => {
+  cluster = await testCluster({ version: '3.5.30' });
+  await cluster.prepare();
+  expectExit(await cluster.bootstrap(), 0);
+  return () => cluster.close();
+});
+
+test('without a recovery file, the agents get nothing, and status asks for an export after each change', async () => {
+  expect(await stateNotes()).toEqual([expect.stringContaining('no current copy')]);
+  writeFileSync(path('passphrase'), 'correct horse battery staple\n');
+  await cluster.must(['state', 'export', path('export'), '--passphrase-file', path('passphrase')]);
+  expect(await stateNotes()).toEqual([]);
+  await cluster.must(issue('app'));
+  expect(await stateNotes()).toHaveLength(1);
+  expectExit(await run('backup', 'state'), 6, 'backup init');
+  expect(copies()).toEqual([undefined, undefined, undefined]);
+});
+
+test('backup init needs no S3, and status notes the recovery file until it is moved', async () => {
+  const { stdout } = await cluster.must(['backup', 'init', ...withKey('recovery.txt')]);
+  expect(stdout).toContain('is on etcd0, etcd1, etcd2');
+  expect(await stateNotes()).toEqual(['the recovery file is still on this host']);
+  renameSync(path('recovery.txt'), path('vault'));
+  expect(await stateNotes()).toEqual([]);
+  expectExit(await run('backup', 'verify', ...withKey()), 0);
+});
+
+test('neither a copy nor a support bundle reveals the state', async () => {
+  const { content } = JSON.parse(copies()[0]!);
+  expect(copies()[0] + Buffer.from(content, 'base64').toString('latin1')).not.toContain('PRIVATE KEY');
+  await cluster.must(['support-bundle', path('bundle.tar.gz')]);
+  const bundle = gunzipSync(readFileSync(path('bundle.tar.gz'))).toString();
+  const passphrase = /^# passphrase: (.*)/m.exec(readFileSync(path('vault'), 'utf8'))![1]!;
+  for (const secret of [content.slice(0, 60), passphrase]) expect(bundle).not.toContain(secret);
+});
+
+test('an altered copy fails verification and cannot be imported, and the daily timer replaces it', async () => {
+  const copy = JSON.parse(copies()[1]!);
+  writeFileSync(copyOn('etcd1'), JSON.stringify({ ...copy, content: `AAAA${copy.content.slice(4)}` }));
+  expectExit(await run('backup', 'verify', ...withKey()), 3, 'etcd1: the copy is damaged');
+  expectExit(await on('altered', 'state', 'import', copyOn('etcd1'), ...withKey()), 7, 'cannot be decrypted');
+  await cluster.must(['certs', 'renew', '--due']);
+  expectExit(await run('backup', 'verify', ...withKey()), 0);
+});
+
+test('an unreachable agent fails no command, and an import of its copy names the hosts with a newer one', async () => {
+  await cluster.node('etcd2').terminateAgent();
+  expectExit(await run(...issue('late')), 0, 'etcd2 lacks the current state');
+  expectExit(await run('backup', 'state'), 0, 'etcd2 lacks the current state');
+  await cluster.node('etcd2').startAgent();
+  const before = copies();
+  const imported = await on('old', 'state', 'import', copyOn('etcd2'), ...withKey());
+  expectExit(imported, 3, 'a newer copy of the state is on etcd0, etcd1', copyOn('etcd0'));
+  expect(copies()).toEqual(before);
+});
+
+test('a state directory that overtakes a newer copy replaces it only with --discard-newer', async () => {
+  const before = copies();
+  for (const name of ['one', 'two', 'three']) expectExit(await on('old', ...issue(name)), 0, 'a newer copy');
+  expectExit(await on('old', 'backup', 'state'), 3, '--discard-newer');
+  expect(copies().slice(0, 2)).toEqual(before.slice(0, 2));
+  expect(await stateNotes()).toEqual(['etcd2 has a newer copy of the state directory']);
+  await cluster.must(['backup', 'state', '--discard-newer']);
+  expectExit(await run('backup', 'verify', ...withKey()), 0);
+});
+
+test('an import restores the issued certificates and the revocations, and later changes replace the copies', async () => {
+  await cluster.must(['certs', 'revoke', 'late', '--yes']);
+  const pids = cluster.etcdPids();
+  const ledger = () =>
+    ['issued', 'ledger'].map((name) => readFileSync(join(cluster.stateDir, 'ca', `${name}.json`)));
+  const before = ledger();
+  rmSync(cluster.stateDir, { recursive: true });
+  expectExit(
+    await runSuggestedCommand(await cluster.must(['state', 'import', copyOn('etcd1'), ...withKey()])),
+    0,
+  );
+  expect(ledger()).toEqual(before);
+  expect((await cluster.must(issue('next'))).stderr).not.toContain('warning');
+  expectExit(await run('backup', 'verify', ...withKey()), 0);
+  expect(cluster.etcdPids()).toEqual(pids);
+});
+
+test('a key rotation replaces the copies, and names the agent that it missed', async () => {
+  await cluster.node('etcd2').terminateAgent();
+  const rotated = await run('backup', 'init', '--rotate', ...withKey('second'));
+  expectExit(rotated, 0, 'etcd2 keeps a copy that the previous recovery file opens');
+  await cluster.node('etcd2').startAgent();
+  expectExit(await on('rotated', 'state', 'import', copyOn('etcd0'), ...withKey()), 7, 'cannot be decrypted');
+  expectExit(
+    await run('backup', 'verify', ...withKey('second')),
+    3,
+    'etcd2: the copy is damaged, or needs another',
+  );
+  await cluster.must(['backup', 'state']);
+  expectExit(await run('backup', 'verify', ...withKey('second')), 0);
+});
+
+test.runIf(needs('release dca79950'))(
+  'the previous release imports a copy, and its agent causes only a warning',
+  async () => {
+    const release = await releasedPrograms('dca79950');
+    copyFileSync(copyOn('etcd0'), path('copy'));
+    for (const args of [['state', 'import', path('copy'), ...withKey('second')], ['status']])
+      expectExit(
+        await runProgram(process.execPath, [release.coordinator, '--state', path('released'), ...args]),
+        0,
+      );
+    const node = cluster.node('etcd2');
+    const { agentProgram } = node;
+    await node.terminateAgent('SIGTERM');
+    node.agentProgram = release.agent;
+    await node.startAgent();
+    expectExit(await run(...issue('mixed')), 0, 'etcd2 lacks the current state: the agent is too old');
+    await node.terminateAgent('SIGTERM');
+    node.agentProgram = agentProgram;
+    await node.startAgent();
+  },
+);
+
+test('a coordinator that is lost during a CA rotation has left the new CAs with the agents', async () => {
+  const rotate = ['certs', 'rotate-ca', '--stolen', '--yes'];
+  const caFile = (name: string) => join(cluster.stateDir, 'ca', name);
+  const isDropping = () =>
+    existsSync(caFile('rotation.json')) && readFileSync(caFile('rotation.json'), 'utf8').includes('dropping');
+  const running = cluster.startCoordinator(rotate);
+  await waitFor('the rotation to drop the previous CAs', isDropping, 120_000, 20);
+  running.kill('SIGKILL');
+  await running.ended;
+  const key = readFileSync(caFile('etcd-root-ca-key.pem'), 'utf8');
+  rmSync(cluster.stateDir, { recursive: true });
+  await cluster.must(['state', 'import', copyOn('etcd0'), ...withKey('second')]);
+  expect(readFileSync(caFile('etcd-root-ca-key.pem'), 'utf8')).toBe(key);
+  await cluster.must(rotate);
+  expectExit(await run('status'), 0);
+  expectExit(await run('backup', 'verify', ...withKey('second')), 0);
+});
+
+test('a retired node deletes its copy', async () => {
+  cluster.writeTopology(cluster.topologyText().replace(/^.*name: etcd2.*\n/m, ''));
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--remove', 'etcd2', '--yes']);
+  expect(existsSync(copyOn('etcd2'))).toBe(false);
+  expectExit(await run('backup', 'verify', ...withKey('second')), 0);
+});
