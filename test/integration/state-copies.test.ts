@@ -69,6 +69,21 @@ test('an altered copy fails verification and cannot be imported, and the daily t
   expectExit(await run('backup', 'verify', ...withKey()), 0);
 });
 
+test('a long audit log is trimmed, and an oversized state only warns and keeps the previous copies', async () => {
+  const log = join(cluster.stateDir, 'audit.jsonl');
+  const lines = readFileSync(log, 'utf8');
+  writeFileSync(log, lines.repeat(Math.ceil((3.9 * 1024 ** 2) / lines.length)));
+  expect((await cluster.must(issue('logged'))).stderr).not.toContain('warning');
+  writeFileSync(log, lines);
+  const before = copies();
+  const large = join(cluster.stateDir, 'ca', 'notes.txt');
+  writeFileSync(large, 'x'.repeat(4 * 1024 ** 2));
+  expectExit(await run('backup', 'state'), 3, 'an agent keeps at most');
+  expect(copies()).toEqual(before);
+  rmSync(large);
+  await cluster.must(['backup', 'state']);
+});
+
 test('an unreachable agent fails no command, and an import of its copy names the hosts with a newer one', async () => {
   await cluster.node('etcd2').terminateAgent();
   expectExit(await run(...issue('late')), 0, 'etcd2 lacks the current state');

@@ -1,7 +1,7 @@
 /** `coordinator backup init` and `backup state`. */
 
 import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
-import { nextStep } from '../../../base/advice/next-step.js';
+import { type NextStep, nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
@@ -11,7 +11,7 @@ import type { CommandView } from '../../../base/view.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { absentKeyWarnings } from '../../../cluster/state-check/check-state.js';
 import { agentCopyStatus, stateBackupStatus } from '../../../cluster/status/backups/state-backup.js';
-import { initBackup } from '../../../operations/backup/bucket/init-backup.js';
+import { type BackupInitResult, initBackup } from '../../../operations/backup/bucket/init-backup.js';
 import { recoveryFileNotes } from '../../../operations/backup/bucket/recovery-file.js';
 import { uploadStateBackup } from '../../../operations/backup/bucket/upload-state.js';
 import { type AgentCopy, sendStateCopies } from '../../../operations/backup/state/send-copies.js';
@@ -27,7 +27,8 @@ export async function backupInitHandler(
   request: CliOptions<'backup init'>,
 ): Promise<CommandView> {
   const { recoveryFile, file } = request;
-  const { cluster, outcome, recipient, hasBucket } = await initBackup(context, request);
+  const result = await initBackup(context, request);
+  const { cluster, outcome, recipient, hasBucket } = result;
   const copies = await copyToAgents(context, cluster);
   const document = { kind: 'BackupInit', outcome, recoveryFile, recipient, copies: copiesDocument(copies) };
   const { name } = cluster.topology;
@@ -42,17 +43,6 @@ export async function backupInitHandler(
     const table = [`${recoveryFile} is already the recovery file of ${name}.`, ...holderLines(copies)];
     return { document, table: table.join('\n'), notes: copyNotes };
   }
-  const isRunning = (await readClusterRecord(cluster.state))?.completedAt !== undefined;
-  const apply =
-    file === undefined
-      ? suggestedApplyCommand('cluster.yaml')
-      : `${coordinator()} apply -f ${shellQuote(file)}`;
-  const next =
-    !isRunning && file === undefined
-      ? [nextStep(`${coordinator()} bootstrap   # once the agents are installed`)]
-      : hasBucket && (outcome !== 'updated' || file !== undefined)
-        ? [nextStep(`${apply}   # gives the agents the public key`)]
-        : [];
   const headline =
     outcome === 'updated'
       ? `The S3 destination was added to ${recoveryFile}. Replace your other copies of that file.`
@@ -66,9 +56,23 @@ export async function backupInitHandler(
         ? ['Keep the previous recovery file: existing backups still need it.']
         : []),
       ...copyNotes,
-      ...next,
+      ...(await stepsAfterInit(result, file)),
     ],
   };
+}
+
+async function stepsAfterInit(
+  { cluster, outcome, hasBucket }: BackupInitResult,
+  file: string | undefined,
+): Promise<NextStep[]> {
+  const purpose = '   # gives the agents the public key';
+  if (file !== undefined)
+    return hasBucket ? [nextStep(`${coordinator()} apply -f ${shellQuote(file)}${purpose}`)] : [];
+  if ((await readClusterRecord(cluster.state))?.completedAt === undefined)
+    return [nextStep(`${coordinator()} bootstrap   # once the agents are installed`)];
+  return hasBucket && outcome !== 'updated'
+    ? [nextStep(`${suggestedApplyCommand('cluster.yaml')}${purpose}`)]
+    : [];
 }
 
 export async function backupStateHandler(
