@@ -51,6 +51,9 @@ const tested = new Set([
   'install --replace-coordinator --package etcd-agent_*.deb',
   'adopt take',
   'adopt finish',
+  // test/hosts/lost-coordinator-host.test.ts.
+  'state import /var/lib/etcd-agent/coordinator.state --recovery-file recovery.txt',
+  'token etcd0 --replace > /dev/null',
   // test/hosts/lost-coordinator.test.ts.
   'apply -f cluster.adopted.yaml --converge',
   'certs client NAME',

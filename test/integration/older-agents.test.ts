@@ -228,9 +228,12 @@ withAgentsOf('27d9949', () => {
     expect(restartedSince(pids)).toEqual([]);
     expectExit(await runSuggestedCommand(applied, '--yes'), 0);
     expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
-    // Only the advice to upgrade the older agents remains.
+    // Only the advice to upgrade the older agents and to back up the state remains.
     const advice = (await cluster.must(['status'])).stdout.match(/next:.*/g);
-    expect(advice).toEqual([expect.stringContaining('install --package')]);
+    expect(advice).toEqual([
+      expect.stringContaining('install --package'),
+      expect.stringContaining('backup init'),
+    ]);
   });
 });
 

@@ -1,5 +1,13 @@
 /** The agents keep the coordinator's encrypted state. The tests run in order. */
-import { copyFileSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { beforeAll, expect, test } from 'vitest';
@@ -95,13 +103,19 @@ test('an unreachable agent fails no command, and an import of its copy names the
   expect(copies()).toEqual(before);
 });
 
-test('a state directory that overtakes a newer copy replaces it only with --discard-newer', async () => {
+test('a state directory that overtakes a newer copy changes no copy until the operator confirms --discard-newer', async () => {
   const before = copies();
   for (const name of ['one', 'two', 'three']) expectExit(await on('old', ...issue(name)), 0, 'a newer copy');
   expectExit(await on('old', 'backup', 'state'), 3, '--discard-newer');
-  expect(copies().slice(0, 2)).toEqual(before.slice(0, 2));
-  expect(await stateNotes()).toEqual(['etcd2 has a newer copy of the state directory']);
-  await cluster.must(['backup', 'state', '--discard-newer']);
+  expectExit(await on('old', 'backup', 'state', '--discard-newer'), 2, 'no terminal');
+  expect(copies()).toEqual(before);
+  expectExit(await on('old', 'backup', 'state', '--discard-newer', '--yes'), 0);
+  const kept = readdirSync(path('old/discarded')).map((name) =>
+    readFileSync(path(`old/discarded/${name}`), 'utf8'),
+  );
+  expect(kept).toEqual(before.slice(0, 2));
+  expect(await stateNotes()).toEqual(['etcd0 has a newer copy of the state directory']);
+  await cluster.must(['backup', 'state', '--discard-newer', '--yes']);
   expectExit(await run('backup', 'verify', ...withKey()), 0);
 });
 
@@ -127,7 +141,14 @@ test('a key rotation replaces the copies, and names the agent that it missed', a
   const rotated = await run('backup', 'init', '--rotate', ...withKey('second'));
   expectExit(rotated, 0, 'etcd2 keeps a copy that the previous recovery file opens');
   await cluster.node('etcd2').startAgent();
-  expectExit(await on('rotated', 'state', 'import', copyOn('etcd0'), ...withKey()), 7, 'cannot be decrypted');
+  expectExit(
+    await on('rotated', 'state', 'import', copyOn('etcd0'), ...withKey()),
+    7,
+    'another recovery file',
+  );
+  expectExit(await on('rotated', 'state', 'import', copyOn('etcd0')), 2, '--recovery-file');
+  expectExit(await on('rotated', 'state', 'import', copyOn('etcd2'), ...withKey()), 3, 'a newer copy');
+  expectExit(await on('rotated', 'backup', 'state', '--discard-newer'), 2, 'brings the previous key back');
   expectExit(
     await run('backup', 'verify', ...withKey('second')),
     3,

@@ -78,7 +78,9 @@ test('a TLS failure is not reported as lost quorum', async (context) => {
   expectExit(status, 7);
   expect(status.stdout).toContain('etcd0: TLS failure: certificate has expired');
   // The agent may have noticed that this test replaced its certificate.
-  expect(status.stdout.match(/\[(?!filesRewritten)\w+\]$/gm), status.stdout).toEqual(['[tlsFailure]']);
+  expect(status.stdout.match(/\[(?!filesRewritten|stateNotBackedUp)\w+\]$/gm), status.stdout).toEqual([
+    '[tlsFailure]',
+  ]);
   expectExit(await runSuggestedCommand(status), 0);
   await healthy(cluster);
 });
@@ -134,7 +136,7 @@ test('a host that was away for a CA rotation, or only for its --finish step, is 
   expectExit(await runSuggestedCommand(stale), 0);
   expectExit(await runSuggestedCommand(await cluster.must(['status']), '--yes'), 0);
   expect(output(await cluster.must(['status']))).not.toMatch(
-    /outdated CA bundle|certs renew|--pending| recover/,
+    /outdated CA bundle|certs renew|--pending| recover\b/,
   );
 
   const refused = await cluster.coordinator(['member', 'replace', missedAll.name, '--yes']);

@@ -55,7 +55,7 @@ export const refusalAdvice = {
     next: `${coordinator()} backup init --rotate --recovery-file NEWFILE   # keep the previous file for the existing backups`,
   }),
   recoveryFileNeeded: () => ({
-    next: 'pass the file that backup init wrote with --recovery-file, and S3 credentials with --credentials-file',
+    next: 'pass the file that backup init wrote with --recovery-file; a bucket also needs --credentials-file',
   }),
   restoreRebuilt: ({ hasS3 = true, hasLog }: { hasS3?: boolean; hasLog?: boolean | undefined } = {}) => ({
     next: `${coordinator()} restore ${hasS3 ? `s3:latest${hasLog ? ' --until end' : ''} --recovery-file FILE` : 'FILE'}${hasS3 ? '\nif rebuild --recovery-file was interrupted, run it again instead, with the same --until and --from' : ''}`,

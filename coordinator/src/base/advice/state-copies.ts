@@ -2,7 +2,7 @@
 import { shellQuote } from './shell-quote.js';
 import { coordinator } from './suggested-commands.js';
 
-/** `path` is the copy on the host at `address`. The first command changes nothing if the download fails. */
+/** `path` is the copy on the host at `address`. The command changes nothing if the download fails, and can be repeated. */
 export function newerCopyAdvice(
   stateDir: string,
   address: string,
@@ -13,7 +13,8 @@ export function newerCopyAdvice(
   const download = `scp ${shellQuote(`root@${host}:${path}`)} newer.state`;
   const moveAside = `mv ${shellQuote(stateDir)} ${shellQuote(stateDir)}.$(date +%s)`;
   return [
-    `${download} && ${moveAside} && ${coordinator()} state import newer.state --recovery-file ${shellQuote(recoveryFile)}`,
+    `${download} && { ${moveAside}; ${coordinator()} state import newer.state --recovery-file ${shellQuote(recoveryFile)}; }`,
+    'after a key rotation, use the newest recovery file; afterward, delete the moved directory, which has CA keys',
     `or, to give up the changes in that copy: ${coordinator()} backup state --discard-newer`,
   ].join('\n');
 }

@@ -173,6 +173,7 @@ It exits with code 3 if the result is incomplete.`,
     summary: 'back up the state directory now; commands that change it do this automatically',
     options: {
       discardNewer: flagOption('--discard-newer', "also replace the agents' copies that have newer changes"),
+      yes: yesFlag,
     },
     examples: ['backup state', 'backup state -o json'],
     skipsStateBackup: true,
@@ -284,6 +285,7 @@ the same command again. To roll back, run coordinator restore undo.`,
   }),
   'state refresh': defineSubcommand({
     summary: 'update a stale state directory from the agents without changing the cluster',
+    agentCopies: 'never',
     options: {
       file: stringOption(
         '-f, --file <file>',

@@ -160,7 +160,7 @@ async function requireContents(archive: Archive, path: string, sha256: string): 
 }
 
 const downloadAdvice: Partial<Record<OffsiteErrorKind, string>> = {
-  notFound: 'check etcd.install.version, and that the server has this file',
+  notFound: 'check etcd.install.version and any mirror, and that the server has this file',
   untrustedCertificate: "add the server's CA to this host's CAs, or name its file in SSL_CERT_FILE",
   proxyFailed: 'check HTTPS_PROXY and NO_PROXY',
 };

@@ -16,8 +16,8 @@ import { leftoverStateFiles } from './leftovers.js';
 import { readStateFile } from './read-state-file.js';
 
 const lostStateSteps = [
-  `if you have lost the state directory of a running cluster, do not create a new one; ${importStateAdvice}`,
-  'if you have a recovery file, copy /var/lib/etcd-agent/coordinator.state from a node: coordinator --state NEWDIR state import coordinator.state --recovery-file FILE',
+  'if you have lost the state directory of a running cluster, do not create a new one; on a node: coordinator state import /var/lib/etcd-agent/coordinator.state --recovery-file FILE',
+  `without a recovery file, ${importStateAdvice}`,
   'if you have state backups in S3: coordinator --state NEWDIR state import s3:latest --recovery-file FILE --credentials-file FILE',
   noStateExportAdvice,
 ];
@@ -33,7 +33,7 @@ export class MissingStateFailure extends Failure {
     super({
       exit: 'usage',
       what: `there is no coordinator state in ${path}`,
-      next: [ifNew, ifClusterLost, ...lostStateSteps].join('\n'),
+      next: [ifNew, ...lostStateSteps, ifClusterLost].join('\n'),
     });
   }
 }

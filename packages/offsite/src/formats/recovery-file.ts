@@ -25,6 +25,7 @@ export function formatRecoveryFile(recovery: RecoveryFile): string {
   return [
     `${title} Keep it secret, and store it away from the cluster and the coordinator.`,
     '# Backups cannot be decrypted without it.',
+    '# To replace a lost coordinator, run on a node: coordinator state import /var/lib/etcd-agent/coordinator.state --recovery-file THIS_FILE',
     '# To decrypt a snapshot manually, run: age --decrypt --identity THIS_FILE --output snapshot.db NAME.db.age',
     '#',
     field('cluster', cluster),

@@ -3,6 +3,7 @@ import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
+import { readJoinToken } from '../../../cluster/link/join-tokens.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import {
   agentCopyStatus,
@@ -14,6 +15,8 @@ import { missedCopyNotes, newerCopyNotes } from './copy-notes.js';
 
 /** The command has already printed its result, so the operator should not wait long. */
 const uploadMsMax = 10_000;
+/** Longer than the usual time, so that only a wait for a host is announced. */
+const noticeMs = 2_000;
 
 /** Never throws, and prints only on stderr. */
 export async function backUpChangedState(
@@ -45,12 +48,22 @@ async function updateAgents(
   const status = await agentCopyStatus(cluster);
   if (status !== 'changed' && !(status === 'unchanged' && trigger === 'always')) return;
   const { sendStateCopies } = await import('../../../operations/backup/state/send-copies.js');
-  const copies = await sendStateCopies(cluster);
-  // The host of a removed member may be gone for good.
-  const removed = (await readClusterRecord(cluster.state))?.unwanted ?? [];
-  const expected = copies.filter(({ nodeAddress }) => !removed.includes(nodeAddress.name));
+  const skipped = await absentNodes(cluster);
+  const notice = setTimeout(() => terminal.show('copying the state to the agents ...'), noticeMs);
+  const copies = await sendStateCopies(cluster, { skipped: trigger === 'always' ? [] : skipped }).finally(
+    () => clearTimeout(notice),
+  );
+  const expected = copies.filter(({ nodeAddress }) => !skipped.includes(nodeAddress.name));
   for (const note of [...missedCopyNotes(expected), ...newerCopyNotes(copies, stateDir)])
     terminal.show(String(note));
+}
+
+/** The host of a removed member, or of a node that awaits enrolment, is usually gone. */
+async function absentNodes({ state, nodeAddresses }: Cluster): Promise<string[]> {
+  const nodes = [...((await readClusterRecord(state))?.unwanted ?? [])];
+  for (const { name } of nodeAddresses)
+    if ((await readJoinToken(state, name)) !== undefined) nodes.push(name);
+  return nodes;
 }
 
 async function updateBucket({ terminal, cancellation }: CommandContext, cluster: Cluster): Promise<void> {

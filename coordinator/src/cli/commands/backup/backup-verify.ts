@@ -43,7 +43,8 @@ export async function backupVerifyHandler(
     ...copies.flatMap(({ node, problem }) => (problem === null ? [] : [`${node}: ${problem}`])),
   ];
   const lines = copies.map(
-    ({ node, problem }) => `copy:     ${node}, ${problem === null ? 'decrypted and current' : 'FAILED'}`,
+    ({ node, problem }) =>
+      `copy:     ${node}, ${problem === null ? 'decrypted and current' : 'not verified'}`,
   );
   const hasBadCopy = copies.some(({ problem }) => problem !== null);
   return withStateDamage(context.stateDir, {
@@ -52,7 +53,11 @@ export async function backupVerifyHandler(
     exit: problems.length === 0 ? 'ok' : 'degraded',
     notes: [
       ...problems.map((problem) => `warning: ${problem}`),
-      ...(hasBadCopy ? [`to update the agents' copies: ${coordinator()} backup state`] : []),
+      ...(hasBadCopy
+        ? [
+            `if this is the newest recovery file and the agents are reachable, update their copies: ${coordinator()} backup state`,
+          ]
+        : []),
       ...view.notes,
     ],
   });

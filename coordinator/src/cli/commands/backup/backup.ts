@@ -14,6 +14,7 @@ import { agentCopyStatus, stateBackupStatus } from '../../../cluster/status/back
 import { type BackupInitResult, initBackup } from '../../../operations/backup/bucket/init-backup.js';
 import { recoveryFileNotes } from '../../../operations/backup/bucket/recovery-file.js';
 import { uploadStateBackup } from '../../../operations/backup/bucket/upload-state.js';
+import { setNewerCopiesAside } from '../../../operations/backup/state/discard-copies.js';
 import { type AgentCopy, sendStateCopies } from '../../../operations/backup/state/send-copies.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
 import { stateFilePaths } from '../../../store/state/state-files.js';
@@ -77,7 +78,7 @@ async function stepsAfterInit(
 
 export async function backupStateHandler(
   context: CommandContext,
-  { discardNewer }: CliOptions<'backup state'>,
+  { discardNewer, yes }: CliOptions<'backup state'>,
 ): Promise<CommandView> {
   const { stateDir, progress, cancellation, terminal } = context;
   const cluster = await openCluster(stateDir);
@@ -100,7 +101,16 @@ export async function backupStateHandler(
         hasLog: cluster.topology.snapshots?.continuous,
       }),
     );
-  const copies = await copyToAgents(context, cluster, discardNewer);
+  let copies = await copyToAgents(context, cluster);
+  const newer = copies.filter(({ kind }) => kind === 'newer').map(({ nodeAddress }) => nodeAddress);
+  if (discardNewer && newer.length > 0) {
+    await setNewerCopiesAside(context, cluster, newer, yes);
+    copies = await copyToAgents(
+      context,
+      cluster,
+      newer.map(({ name }) => name),
+    );
+  }
   // The upload may still fail.
   for (const note of [...missedCopyNotes(copies), ...newerCopyNotes(copies, stateDir)])
     terminal.show(String(note));
@@ -122,11 +132,11 @@ export async function backupStateHandler(
 async function copyToAgents(
   { progress }: CommandContext,
   cluster: Cluster,
-  discardsNewer = false,
+  discarded: readonly string[] = [],
 ): Promise<AgentCopy[]> {
   const status = await agentCopyStatus(cluster);
   if (status === 'off' || status === 'suspended') return [];
-  return progress.phase('Copy the state to the agents', () => sendStateCopies(cluster, discardsNewer));
+  return progress.phase('Copy the state to the agents', () => sendStateCopies(cluster, { discarded }));
 }
 
 function holderLines(copies: readonly AgentCopy[]): string[] {

@@ -3,6 +3,7 @@ import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
+import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
 import { OutdatedCaFailure } from '../../../cluster/link/missed-rotation.js';
 import { absentKeyWarnings } from '../../../cluster/state-check/check-state.js';
@@ -18,6 +19,8 @@ import type { CliOptions } from '../../definitions/index.js';
 import { withStateDamage } from '../damaged-state.js';
 import { readPassphrase } from '../passphrase.js';
 import { newerCopyNotes } from './copy-notes.js';
+
+const agentCopyHint = "an agent's copy has no passphrase; it needs --recovery-file FILE";
 
 export async function exportStateHandler(
   context: CommandContext,
@@ -46,7 +49,10 @@ export async function importStateHandler(
     const { backup } = await (await import('./backup-verify.js')).fetchStateBackup(context, file, flags);
     await createStateFromFiles(context.stateDir, backup.files, backup.name);
     context.terminal.show(`imported ${backup.name}, the state as of ${backup.at}`);
-  } else await unpackStateExport(context, file, () => passphraseOf(flags));
+  } else
+    await unpackStateExport(context, file, () => passphraseOf(context, flags)).catch((error: unknown) => {
+      throw withKeyAdvice(error, flags);
+    });
   const result = await refreshState(context, {});
   const source = result.newer ? ', refreshed from the agents (the export was out of date)' : '';
   const headline = `State imported to ${context.stateDir}; configuration generation ${result.generation}${source}.`;
@@ -58,11 +64,30 @@ export async function importStateHandler(
 }
 
 /** An agent's copy, or a state backup that was downloaded by other means, is opened with the passphrase in the recovery file. */
-async function passphraseOf(flags: CliOptions<'state import'>): Promise<string> {
-  if (flags.recoveryFile === undefined || flags.passphraseFile !== undefined)
-    return readPassphrase(flags.passphraseFile, { confirm: false });
+async function passphraseOf(
+  { terminal }: CommandContext,
+  flags: CliOptions<'state import'>,
+): Promise<string> {
+  if (flags.recoveryFile === undefined && flags.passphraseFile === undefined) terminal.show(agentCopyHint);
+  if (!usesRecoveryFile(flags)) return readPassphrase(flags.passphraseFile, { confirm: false });
   const { readRecoveryFile } = await import('../../../operations/backup/bucket/recovery-file.js');
-  return (await readRecoveryFile(flags.recoveryFile)).passphrase;
+  return (await readRecoveryFile(flags.recoveryFile!)).passphrase;
+}
+
+function usesRecoveryFile({ recoveryFile, passphraseFile }: CliOptions<'state import'>): boolean {
+  return recoveryFile !== undefined && passphraseFile === undefined;
+}
+
+/** Adapts the error of a failed decryption. */
+function withKeyAdvice(error: unknown, flags: CliOptions<'state import'>): unknown {
+  if (!(error instanceof Failure) || error.parts.exit !== 'identity') return error;
+  const advice = usesRecoveryFile(flags)
+    ? {
+        cause: 'it belongs to another recovery file, or was altered',
+        next: "retry with the newest recovery file; a node that missed a key rotation has an older copy, so also try another node's",
+      }
+    : { next: `${error.parts.next}\n${agentCopyHint}` };
+  return new Failure({ ...error.parts, ...advice }, { cause: error });
 }
 
 export async function refreshStateHandler(
@@ -126,7 +151,7 @@ function nextSteps({ silent, responded }: StateRefreshResult): OutputNote[] {
   const nodes = silent.map(({ nodeAddress }) => nodeAddress.name);
   const replace = [
     `${coordinator()} topology > cluster.yaml   # edit the address if it has changed`,
-    ...nodes.map((node) => `${coordinator()} token ${node} --replace`),
+    ...nodes.map((node) => `${coordinator()} token ${node} --replace > /dev/null`),
     `${coordinator()} apply -f cluster.yaml --converge --package etcd-agent_*.deb`,
   ];
   return [

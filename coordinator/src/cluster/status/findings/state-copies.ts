@@ -10,6 +10,7 @@ import type { ClusterProblem } from './problem-ids.js';
 
 interface Gap {
   readonly cause: string;
+  readonly consequence?: string;
   readonly actions: Actions;
 }
 
@@ -39,6 +40,7 @@ function copyGap({ stateDir, record, agents, cluster, stale }: ClusterSummary['f
     const { address } = cluster.nodeAddresses.find(({ name }) => name === newer.node)!;
     return {
       cause: `${newer.node} has a newer copy of the state directory`,
+      consequence: 'Changes that you make here are not copied to the agents',
       actions: advisedActions(newerCopyAdvice(stateDir.copies.stateDir, address, newer.path)),
     };
   }

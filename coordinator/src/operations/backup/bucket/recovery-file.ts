@@ -86,7 +86,9 @@ export async function checkNewRecoveryFile(file: string, stateDir: string): Prom
       cause: 'it may hold the only key to existing backups, so it is never overwritten',
       next,
     });
-  await access(dirname(file), constants.W_OK).catch((error) => Promise.reject(cannotWrite(file, error)));
+  await access(dirname(file), constants.W_OK).catch((error) =>
+    Promise.reject(new Failure({ ...cannotWrite(file, error).parts, next }, { cause: error })),
+  );
 }
 
 /** Creates the file with mode 0600, makes it durable and reads it back. Never overwrites a file. */

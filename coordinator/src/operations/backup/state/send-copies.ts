@@ -1,10 +1,17 @@
 /** Sends the encrypted state to the agents that lack its current version. */
 import { isDeepStrictEqual } from 'node:util';
 import { ignoreErrors } from '@etcd-agent/platform';
-import { ignoreUnknownMethod, type StateVersion, stateCopyBytesMax } from '@etcd-agent/protocol';
+import {
+  type AgentMethods,
+  ignoreUnknownMethod,
+  type RpcResult,
+  type StateVersion,
+  stateCopyBytesMax,
+} from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
-import { connectToAgents, queryAgents } from '../../../cluster/agents/query-agents.js';
+import { connectToAgents, type FailedAgent, queryAgents } from '../../../cluster/agents/query-agents.js';
+import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -21,6 +28,8 @@ export type AgentCopy = { readonly nodeAddress: NodeAddress } & (
   | { readonly kind: 'current' }
   | { readonly kind: 'newer'; readonly path: string }
   | { readonly kind: 'missed'; readonly why: string }
+  /** Not updated, because another agent has a newer copy. */
+  | { readonly kind: 'withheld' }
 );
 
 interface OutgoingCopy {
@@ -29,16 +38,29 @@ interface OutgoingCopy {
   text(): Promise<string>;
 }
 
+interface DescribedAgent {
+  readonly link: NodeLink;
+  /** Undefined for an older agent. */
+  readonly stored: RpcResult<AgentMethods, 'stateCopy.describe'> | undefined;
+}
+
 export const olderAgentText = 'the agent is too old to keep a copy';
 
 /** The full audit log would not fit into a copy. */
 const auditCharsMax = 256 * 1024;
 const callMsMax = 10_000;
 
+export interface CopyOptions {
+  /** The nodes whose newer copies the operator has given up. */
+  readonly discarded?: readonly string[];
+  /** The nodes that are not contacted. */
+  readonly skipped?: readonly string[];
+}
+
 /** Requires `state-versions.json` and a backup key. An agent's failure is returned, not thrown. */
-export async function sendStateCopies(cluster: Cluster, discardsNewer = false): Promise<AgentCopy[]> {
+export async function sendStateCopies(cluster: Cluster, options: CopyOptions = {}): Promise<AgentCopy[]> {
   const copy = await cluster.state.whileLocked('coordinator backup state', () => prepareCopy(cluster));
-  return distribute(cluster, copy, discardsNewer);
+  return distribute(cluster, copy, options);
 }
 
 /**
@@ -48,7 +70,7 @@ export async function sendStateCopies(cluster: Cluster, discardsNewer = false): 
 export async function sendInterimCopies(cluster: Cluster): Promise<void> {
   const send = async () => {
     if ((await agentCopyStatus(cluster)) === 'changed')
-      await distribute(cluster, await prepareCopy(cluster), false);
+      await distribute(cluster, await prepareCopy(cluster), {});
   };
   await send().catch(ignoreErrors(Failure));
 }
@@ -56,19 +78,37 @@ export async function sendInterimCopies(cluster: Cluster): Promise<void> {
 async function distribute(
   cluster: Cluster,
   copy: OutgoingCopy,
-  discardsNewer: boolean,
+  { discarded = [], skipped = [] }: CopyOptions,
 ): Promise<AgentCopy[]> {
-  const agents = await enrolledAgents(cluster);
-  // Each agent is dialed separately, so that a dead host delays no other.
-  return Promise.all(
-    agents.map(async (nodeAddress): Promise<AgentCopy> => {
-      const connections = await connectToAgents(cluster, [nodeAddress], true, 'once');
-      const { responded, unreachable } = await queryAgents(connections, (link) =>
-        updateCopy(link, copy, discardsNewer).finally(() => link.close()),
-      );
-      return responded[0]?.value ?? { nodeAddress, kind: 'missed', why: unreachable[0]!.failure.parts.what };
-    }),
-  );
+  const agents = (await enrolledAgents(cluster)).filter(({ name }) => !skipped.includes(name));
+  const connections = await connectToAgents(cluster, agents, true, 'once');
+  try {
+    const { responded, unreachable } = await queryAgents(connections, async (link) => ({
+      link,
+      stored: await ignoreUnknownMethod(link.call('stateCopy.describe', {}, callMsMax)),
+    }));
+    const version = copy.versions.at(-1)!;
+    const isNewer = ({ link, stored }: DescribedAgent) =>
+      stored !== undefined &&
+      stored.version !== null &&
+      isNewerCopy(stored.version, copy.versions) &&
+      !discarded.includes(link.nodeAddress.name);
+    // An outdated state must not spread, or the agents would hold two histories that each look newer than the other.
+    const isOutdated = responded.some(({ value }) => isNewer(value));
+    const update = async ({ link, stored }: DescribedAgent): Promise<AgentCopy> => {
+      const { nodeAddress } = link;
+      if (stored === undefined) return { nodeAddress, kind: 'missed', why: olderAgentText };
+      if (isNewer({ link, stored })) return { nodeAddress, kind: 'newer', path: stored.path };
+      if (isDeepStrictEqual(stored.version, version)) return { nodeAddress, kind: 'current' };
+      return isOutdated ? { nodeAddress, kind: 'withheld' } : writeCopy(link, copy, stored.version);
+    };
+    return [
+      ...(await Promise.all(responded.map(({ value }) => update(value)))),
+      ...unreachable.map(missedBy),
+    ];
+  } finally {
+    for (const link of connections.links) link.close();
+  }
 }
 
 export async function enrolledAgents({ state, nodeAddresses }: Cluster): Promise<NodeAddress[]> {
@@ -79,20 +119,26 @@ export async function enrolledAgents({ state, nodeAddresses }: Cluster): Promise
   return nodeAddresses.filter(({ name }) => enrolled.has(name));
 }
 
-async function updateCopy(link: NodeLink, copy: OutgoingCopy, discardsNewer: boolean): Promise<AgentCopy> {
+async function writeCopy(
+  link: NodeLink,
+  copy: OutgoingCopy,
+  replaces: StateVersion | null,
+): Promise<AgentCopy> {
   const { nodeAddress } = link;
-  const version = copy.versions.at(-1)!;
-  const stored = await ignoreUnknownMethod(link.call('stateCopy.describe', {}, callMsMax));
-  if (stored === undefined) return { nodeAddress, kind: 'missed', why: olderAgentText };
-  if (isDeepStrictEqual(stored.version, version)) return { nodeAddress, kind: 'current' };
-  if (stored.version !== null && isNewerCopy(stored.version, copy.versions) && !discardsNewer)
-    return { nodeAddress, kind: 'newer', path: stored.path };
-  await link.call(
-    'stateCopy.write',
-    { text: await copy.text(), version, replaces: stored.version },
-    callMsMax,
-  );
-  return { nodeAddress, kind: 'current' };
+  try {
+    await link.call(
+      'stateCopy.write',
+      { text: await copy.text(), version: copy.versions.at(-1)!, replaces },
+      callMsMax,
+    );
+    return { nodeAddress, kind: 'current' };
+  } catch (error) {
+    return missedBy({ nodeAddress, failure: toNodeFailure(nodeAddress, error) });
+  }
+}
+
+function missedBy({ nodeAddress, failure }: FailedAgent): AgentCopy {
+  return { nodeAddress, kind: 'missed', why: failure.parts.what };
 }
 
 /** The caller must hold the state lock. */
