@@ -216,7 +216,7 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
     await waitForSuccess('coordinator status');
     expect(await first.must('coordinator', '--version')).toBe(version);
     expect(await status()).toMatchObject({
-      problems: backupNote,
+      problems: [],
       agents: lab.hosts.map(({ name }) => ({ name, version })),
     });
     expect(await etcdPids()).toEqual(pids);

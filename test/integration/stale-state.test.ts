@@ -2,7 +2,7 @@
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { runSuggestedCommand } from '../support/advice.js';
+import { pasteCommand, runSuggestedCommand } from '../support/advice.js';
 import {
   expectExit,
   fingerprintDirectory,
@@ -101,7 +101,7 @@ test('importing an old state export picks up a later restore, and a node added s
   const imported = await on('imported', 'state', 'import', ...encryptedExportArgs());
   expectExit(imported, 5, 'etcd2');
   await cluster.startAgents();
-  expectExit(await runSuggestedCommand(imported), 0);
+  expectExit(await pasteCommand(/if it returns instead, run: (.*)/.exec(imported.stderr)![1]!), 0);
   await expectCurrent('imported');
   expectExit(await on('imported', 'restart', 'etcd2', '--yes'), 0);
 });
