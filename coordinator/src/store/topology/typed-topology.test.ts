@@ -90,7 +90,9 @@ const complete = (ownCa: object) => ({
     ...{ caCsr: 'a.json', csr: 'b.json', config: 'c.json', profile: 'p' },
   },
 });
-const samples = [{ key: '/key' }, { signer: ['sign'] }, { requests: '/requests' }].map(complete);
+const withFile = [{ key: '/key' }, { signer: ['sign'] }, { requests: '/requests' }].map(complete);
+const release = { from: 'release', version: '3.6.18', mirror: 'https://mirror.example/etcd' };
+const samples = [...withFile, { ...withFile[0]!, etcd: { ...withFile[0]!.etcd, install: release } }];
 
 /** Lists each key of the schema, and whether it takes a fixed word. List items have the index 0. */
 function keysOf(schema: JsonSchema, path: Path = []): { path: Path; isWord: boolean }[] {
