@@ -145,7 +145,9 @@ async function findNewerCopies({ state }: Cluster, { responses }: AgentSpecs): P
       stateCopy?.version ? [{ nodeAddress, path: stateCopy.path, version: stateCopy.version }] : [],
     )
     .filter(({ version }) => isNewerCopy(version, versions))
-    .sort((a, b) => b.version.counter - a.version.counter)
+    .sort(
+      (a, b) => b.version.counter - a.version.counter || a.nodeAddress.name.localeCompare(b.nodeAddress.name),
+    )
     .map(({ nodeAddress, path }) => ({ kind: 'newer', nodeAddress, path }));
 }
 
