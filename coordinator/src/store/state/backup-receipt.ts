@@ -6,8 +6,10 @@ import { createHash } from 'node:crypto';
 import { instantSchema, sha256Schema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { Failure } from '../../base/failure.js';
+import { auditFile } from './audit-files.js';
 import type { StateDir } from './state-dir.js';
 import type { StateFiles } from './state-encryption.js';
+import { stateFilePaths } from './state-files.js';
 import { stateVersionsFile } from './state-versions.js';
 
 const fileName = 'backup-receipt.json';
@@ -43,4 +45,14 @@ export function stateDigest({ 'audit.jsonl': _, 'snapshots.json': __, ...files }
     .map(([path, text]) => [path, path === stateVersionsFile ? '' : text] as const)
     .sort(([a], [b]) => (a < b ? -1 : 1));
   return createHash('sha256').update(JSON.stringify(entries)).digest('hex');
+}
+
+/** Skips the audit log, which is large and does not affect the digest. */
+export async function readStateDigest(state: StateDir): Promise<string> {
+  const files: Record<string, string> = {};
+  for (const path of await stateFilePaths(state)) {
+    const text = path === auditFile ? undefined : await state.text(path);
+    if (text !== undefined) files[path] = text;
+  }
+  return stateDigest(files);
 }

@@ -2,8 +2,7 @@
 
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { destinationDigest, noDestination, readBackupKey } from '../../../store/state/backup-key.js';
-import { readBackupReceipt, stateDigest } from '../../../store/state/backup-receipt.js';
-import { readStateFiles } from '../../../store/state/state-files.js';
+import { readBackupReceipt, readStateDigest } from '../../../store/state/backup-receipt.js';
 import { readStateVersions } from '../../../store/state/state-versions.js';
 import { readLostClusterRecord } from '../../record/bootstrapped-record.js';
 import type { Cluster } from '../../record/open-cluster.js';
@@ -40,7 +39,7 @@ export async function stateBackupStatus({
   };
   if (key === undefined) return { state: 'noKey', ...details };
   if (lost !== undefined) return { state: 'suspended', ...details };
-  const isCurrent = receipt.sha256 === stateDigest(await readStateFiles(state));
+  const isCurrent = receipt.sha256 === (await readStateDigest(state));
   return { state: isCurrent ? 'current' : 'pending', ...details };
 }
 
@@ -51,7 +50,7 @@ export async function agentCopyStatus({
   const versions = await readStateVersions(state);
   if (versions === undefined || (await readBackupKey(state)) === undefined) return 'off';
   if ((await readLostClusterRecord(state)) !== undefined) return 'suspended';
-  return versions.at(-1)?.digest === stateDigest(await readStateFiles(state)) ? 'unchanged' : 'changed';
+  return versions.at(-1)?.digest === (await readStateDigest(state)) ? 'unchanged' : 'changed';
 }
 
 export function outdatedRecoveryFile(status: StateBackupStatus): { cause: string; next: string } {

@@ -4,10 +4,9 @@ import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import type { StateVersion } from '@etcd-agent/protocol';
 import { localDisk } from '../../../base/local-disk.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
-import { stateDigest } from '../../../store/state/backup-receipt.js';
+import { readStateDigest } from '../../../store/state/backup-receipt.js';
 import { readLocalReceipt } from '../../../store/state/local-receipt.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
-import { readStateFiles } from '../../../store/state/state-files.js';
 import { extendVersions, readStateVersions } from '../../../store/state/state-versions.js';
 
 export interface StateCopyFacts {
@@ -24,7 +23,7 @@ export interface StateCopyFacts {
 /** Returns undefined for a playground, whose state needs no copy. */
 export async function gatherStateCopyFacts(state: StateDir): Promise<StateCopyFacts | undefined> {
   if (await isPlayground(state)) return undefined;
-  const digest = stateDigest(await readStateFiles(state));
+  const digest = await readStateDigest(state);
   const key = await readBackupKey(state);
   const versions = key && (await readStateVersions(state));
   const { exported, recoveryFile } = await readLocalReceipt(state);

@@ -54,7 +54,7 @@ function copyGap({ stateDir, record, agents, cluster, stale }: ClusterSummary['f
   // An unreachable agent has its own problem, and may have the copy.
   if (agents.reports.length === 0) return undefined;
   const command = copies.length > 0 ? 'backup state' : 'state export coordinator.state';
-  const comment = copies.length > 0 ? undefined : 'the agents are too old to keep a copy';
+  const comment = copies.length > 0 ? undefined : 'the agents are too old to keep a copy, or cannot read it';
   return { cause, actions: [coordinatorAction(command, comment)] };
 }
 

@@ -19,10 +19,9 @@ import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { loginFile } from '../../../store/ca/etcd-login-file.js';
 import type { RevocationListName } from '../../../store/ca/ledger/ledger.js';
 import { addRevocations } from '../../../store/ca/ledger/ledger.js';
-import { stateDigest } from '../../../store/state/backup-receipt.js';
+import { readStateDigest } from '../../../store/state/backup-receipt.js';
 import { DamagedStateFailure } from '../../../store/state/damaged-file.js';
 import type { ClusterRecord, NodeRecord } from '../../../store/state/records.js';
-import { readStateFiles } from '../../../store/state/state-files.js';
 import { extendVersions, isNewerCopy, readStateVersions } from '../../../store/state/state-versions.js';
 import { diffTopologies, formatDifference } from '../../../store/topology/changes/differences.js';
 import { topologyFromSpecs } from '../../../store/topology/from-specs.js';
@@ -139,7 +138,7 @@ async function observe(stateDir: string, file: string | undefined) {
 /** Returns the newest first. The specs do not reveal them, because many changes keep the generation. */
 async function findNewerCopies({ state }: Cluster, { responses }: AgentSpecs): Promise<AgentCopy[]> {
   const recorded = (await readStateVersions(state).catch(ignoreErrors(DamagedStateFailure))) ?? [];
-  const versions = extendVersions(recorded, stateDigest(await readStateFiles(state)));
+  const versions = extendVersions(recorded, await readStateDigest(state));
   return [...responses.values()]
     .flatMap(({ nodeAddress, stateCopy }) =>
       stateCopy?.version ? [{ nodeAddress, path: stateCopy.path, version: stateCopy.version }] : [],

@@ -4,9 +4,8 @@ import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { Failure } from '../../../base/failure.js';
 import { ignoreRemovedNodeFailures, queryAgents, withAgents } from '../../../cluster/agents/query-agents.js';
 import { type Cluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
-import { stateDigest } from '../../../store/state/backup-receipt.js';
+import { readStateDigest, stateDigest } from '../../../store/state/backup-receipt.js';
 import { decryptStateFiles } from '../../../store/state/state-encryption.js';
-import { readStateFiles } from '../../../store/state/state-files.js';
 import { enrolledAgents, olderAgentText } from './send-copies.js';
 
 export interface VerifiedCopy {
@@ -16,7 +15,7 @@ export interface VerifiedCopy {
 }
 
 export async function verifyStateCopies(cluster: Cluster, passphrase: string): Promise<VerifiedCopy[]> {
-  const digest = stateDigest(await readStateFiles(cluster.state));
+  const digest = await readStateDigest(cluster.state);
   const record = (await readClusterRecord(cluster.state)) ?? { unwanted: [] };
   const { responded, unreachable } = await withAgents(
     cluster,
