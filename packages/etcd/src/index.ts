@@ -183,6 +183,7 @@ export {
   isInRange,
   keyAfter,
   prefixRange,
+  singleKeyRange,
 } from './keys/key-range.js';
 export { decodeLatin1, decodeUtf8, formatKey } from './keys/key-text.js';
 export * as kubernetes from './kubernetes/index.js';

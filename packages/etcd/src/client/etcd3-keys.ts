@@ -10,7 +10,7 @@ import type {
   StoredKey,
 } from '../keys/key-client.js';
 import { leaseMapKey } from '../keys/key-client.js';
-import type { KeyRange } from '../keys/key-range.js';
+import { type KeyRange, wireRangeEnd } from '../keys/key-range.js';
 import { encodeMessage } from '../protobuf.js';
 import { featuresOf, parseEtcdVersion } from '../versions/versions.js';
 import { EtcdError } from './admin.js';
@@ -153,9 +153,8 @@ class Etcd3Keys implements KeyClient, LeaseReader {
   }
 }
 
-/** Converts a key range to request fields. etcd interprets a range end of one zero byte as "no upper bound". */
-function bounds({ from, end }: KeyRange): { key: Buffer; range_end: Buffer } {
-  return { key: Buffer.from(from), range_end: end === 'toLast' ? Buffer.of(0) : Buffer.from(end) };
+function bounds(range: KeyRange): { key: Buffer; range_end: Buffer } {
+  return { key: Buffer.from(range.from), range_end: Buffer.from(wireRangeEnd(range)) };
 }
 
 function metadataOf(kv: IKeyValue): KeyMetadata {

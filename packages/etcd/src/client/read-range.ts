@@ -3,7 +3,7 @@
  * The `data` commands use etcd3-keys.ts.
  */
 import type { KeyPage, KeyValue } from '../keys/key-client.js';
-import type { KeyRange } from '../keys/key-range.js';
+import { type KeyRange, wireRangeEnd } from '../keys/key-range.js';
 import { KeyRecord } from '../keys/key-record.js';
 import { encodeMessage, type ProtobufMessage } from '../protobuf.js';
 import type { Rpc } from './rpc.js';
@@ -71,7 +71,7 @@ function rangeRequest(query: RangeQuery): Uint8Array {
   return encodeMessage(
     // etcd rejects an empty key. The smallest valid key is one zero byte.
     query.from.length === 0 ? Uint8Array.of(0) : query.from,
-    query.end === 'toLast' ? Uint8Array.of(0) : query.end,
+    wireRangeEnd(query),
     BigInt(query.limit ?? 0),
     BigInt(query.revision ?? 0),
     undefined,

@@ -24,6 +24,20 @@ export function prefixRange(prefix: Uint8Array): KeyRange {
   return { from, end };
 }
 
+/** The range that contains only `key`. */
+export function singleKeyRange(key: Uint8Array): KeyRange {
+  return { from: key, end: keyAfter(key) };
+}
+
+/**
+ * Returns the `range_end` of a request, which is never empty: some etcd releases read an empty field as "all later keys",
+ * and others as "only the first key". One zero byte means "no upper bound".
+ */
+export function wireRangeEnd({ from, end }: KeyRange): Uint8Array {
+  if (end === 'toLast') return Uint8Array.of(0);
+  return end.length === 0 ? keyAfter(from) : end;
+}
+
 /** Returns the smallest key greater than `key`. */
 export function keyAfter(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);

@@ -9,6 +9,7 @@ import {
   isHistoryUncompacted,
   memberIdFromUint64,
   parseEtcdVersion,
+  singleKeyRange,
 } from '@etcd-agent/etcd';
 import { splitCertificates } from '@etcd-agent/pki';
 import { probeAnonymousTls } from '@etcd-agent/platform';
@@ -110,10 +111,8 @@ async function findStackedMembers(
   members: ClusterFacts['members'],
 ): Promise<string[]> {
   const hasPod = async (name: string): Promise<boolean> => {
-    const from = Buffer.from(`/registry/pods/kube-system/${name}`);
-    return (
-      (await client.range({ from, end: new Uint8Array(), countOnly: true, serializable: true })).count > 0
-    );
+    const key = singleKeyRange(Buffer.from(`/registry/pods/kube-system/${name}`));
+    return (await client.range({ ...key, countOnly: true, serializable: true })).count > 0;
   };
   const stacked: string[] = [];
   for (const { name } of members)
@@ -214,7 +213,7 @@ function inspectDeniedAdvice(): Remedy {
 }
 
 /** The key that `etcdctl endpoint health` reads. It need not exist. */
-const healthQuery = { from: Buffer.from('health'), end: new Uint8Array(), countOnly: true };
+const healthQuery = { ...singleKeyRange(Buffer.from('health')), countOnly: true };
 
 /**
  * Queries one client URL. Reports failures in the result instead of rejecting.
