@@ -192,6 +192,7 @@ export type { ProcessExit } from './logs/classify-exits.js';
 export { classifyExits } from './logs/classify-exits.js';
 export type { CorruptionCode, ExitCause, OtherExitCause } from './logs/exit-patterns.js';
 export { describeExitCause, isCorruption } from './logs/exit-patterns.js';
+export { failedLogins } from './logs/failed-logins.js';
 export { exitMessage } from './logs/log-lines.js';
 export {
   type RejectedConnections,
@@ -263,8 +264,10 @@ export {
   isOlderMinor,
   leaseRevocationFixedIn,
   losesWritesInCrash,
+  memberListAccess,
   minorOf,
   minVersionsForUpgrade,
+  offersTripleDes,
   parseEtcdVersion,
   recommendedVersion,
   skipsMinor,

@@ -1,6 +1,6 @@
-/** Reads the recent TLS rejections from etcd's log. The limits keep a flood of them from delaying the agent. */
+/** Reads the recent TLS rejections and failed logins from etcd's log. The limits keep a flood of them from delaying the agent. */
 import { setTimeout } from 'node:timers/promises';
-import { rejectedConnections } from '@etcd-agent/etcd';
+import { failedLogins, rejectedConnections } from '@etcd-agent/etcd';
 import { recentUnitLines } from '@etcd-agent/platform';
 import { type RejectedClient, rejectedClientsMax, rejectionsPeriodMs } from '@etcd-agent/protocol';
 import type { Healer } from '../../heal/healer.js';
@@ -29,7 +29,14 @@ export async function readRejectedClients(
       : files.readTail(logFile, logBytesMax).then((text) => text.split('\n'));
   // Not even SIGKILL ends a read from a stalled disk.
   const lines = await Promise.race([read.catch(() => []), setTimeout(timeoutMs, [], { ref: false })]);
-  return rejectedConnections(lines, sinceMs)
+  const logins = failedLogins(lines, sinceMs).map(({ user, ...failures }) => ({
+    address: '',
+    reason: 'login',
+    ...(user !== undefined && { user }),
+    ...failures,
+  }));
+  return [...rejectedConnections(lines, sinceMs), ...logins]
+    .sort((a, b) => b.count - a.count)
     .slice(0, rejectedClientsMax)
     .map(({ lastMs, ...client }) => ({
       ...client,

@@ -298,6 +298,18 @@ export function abortsRequestsOnShutdown(version: EtcdVersion): boolean {
   return !isAtLeast(version, '3.5.18');
 }
 
+/** Who may list the members while authentication is enabled. One release of each series required the root role. */
+export function memberListAccess(version: EtcdVersion): 'anyone' | 'root' | 'users' {
+  const first = ({ '3.4': '3.4.42', '3.5': '3.5.28' } as const)[minorOf(version)] ?? '3.6.9';
+  if (!isAtLeast(version, first)) return 'anyone';
+  return first === `${minorOf(version)}.${version.patch}` ? 'root' : 'users';
+}
+
+/** Whether the default cipher suites for RSA keys include 3DES, as in programs written for Go 1.22 or older. */
+export function offersTripleDes(version: EtcdVersion): boolean {
+  return !isAtLeast(version, minorOf(version) === '3.4' ? '3.4.36' : '3.5.19');
+}
+
 /** Whether a crash can make a member of this release lose writes that the other members keep. */
 export function losesWritesInCrash(version: EtcdVersion): boolean {
   return isAtLeast(version, '3.5.0') && !isAtLeast(version, '3.5.3');

@@ -88,7 +88,7 @@ export const healingMethods = defineMethods({
     params: z.strictObject({ what: z.string().min(1).max(300), forMs: z.int().min(0).max(60_000) }),
     result: z.strictObject({}),
   },
-  /** Counts the failed TLS handshakes of the last minutes in etcd's log. Takes at most a second. */
+  /** Counts the failed TLS handshakes and logins of the last minutes in etcd's log. Takes at most a second. */
   'clients.rejected': {
     roles: ['coordinator'],
     params: z.strictObject({}),

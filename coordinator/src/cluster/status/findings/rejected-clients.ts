@@ -1,4 +1,4 @@
-/** The note on clients whose TLS handshakes keep failing. Such a client often reports only a timeout. */
+/** The note on clients whose TLS handshakes or logins keep failing. Such a client often reports only a timeout. */
 
 import type { RejectionReason } from '@etcd-agent/etcd';
 import {
@@ -17,7 +17,7 @@ import type { ClusterProblem } from './problem-ids.js';
 
 /** For each address and member. Fewer are a stray connection, such as a browser's. */
 const rejectionsMin = 3;
-const addressesMax = 3;
+const listedMax = 3;
 
 /** Without a task, the fix is a new certificate. */
 const reasons: Readonly<Record<RejectionReason, readonly [text: string, task?: string]>> = {
@@ -46,13 +46,19 @@ export function findRejectedClients(summary: ClusterSummary): ClusterProblem[] {
     const fix = task === undefined ? issueCertificate(worst, summary) : taskAction([], task);
     return { line: evidenceOf(matching, text), action: conditional(`for the client that ${text}`, fix) };
   });
+  const logins = clients.filter(({ reason }) => reason === 'login');
+  const failures = [
+    ...(groups.length > 0 ? ['TLS connections'] : []),
+    ...(logins.length > 0 ? ['logins'] : []),
+  ];
+  if (logins.length > 0) groups.push(describeLogins(logins));
   const [first, ...others] = groups.map(({ action }) => action);
   if (first === undefined) return [];
   return [
     problemOf('clientsRejected', {
       nodes: [...new Set(clients.map(({ node }) => node))].sort(),
       severity: 'note',
-      cause: `TLS connections failed repeatedly in the last ${formatDuration(rejectionsPeriodMs)}`,
+      cause: `${failures.join(' and ')} failed repeatedly in the last ${formatDuration(rejectionsPeriodMs)}`,
       consequence: 'These clients may report only a timeout',
       detail: groups.map(({ line }) => line).join('\n'),
       actions: [first, ...others],
@@ -72,14 +78,33 @@ export function rejectedClients({
     .sort((a, b) => b.count - a.count);
 }
 
-/** The note outlasts the fix, so only the age of the last rejection shows that the fix has worked. */
 function evidenceOf(clients: readonly RejectedClient[], text: string): string {
-  const addresses = [...new Set(clients.map(({ address }) => address))];
-  const more = addresses.length > addressesMax ? ` and ${addresses.length - addressesMax} more` : '';
+  return `a client at ${shortList(clients.map(({ address }) => address))} ${text} (${frequencyOf(clients)})`;
+}
+
+function describeLogins(logins: readonly RejectedClient[]): { line: string; action: Action } {
+  const users = logins.map(({ user }) => user ?? 'an unknown user');
+  const fix = taskAction(
+    [],
+    "correct the user name and password in the client's settings, such as Patroni's etcd3 section",
+  );
+  return {
+    line: `a client cannot log in as ${shortList(users)} (${frequencyOf(logins)})`,
+    action: conditional('for the client that cannot log in', fix),
+  };
+}
+
+function shortList(items: readonly string[]): string {
+  const distinct = [...new Set(items)];
+  const more = distinct.length > listedMax ? ` and ${distinct.length - listedMax} more` : '';
+  return `${distinct.slice(0, listedMax).join(', ')}${more}`;
+}
+
+/** The note outlasts the fix, so only the age of the last rejection shows that the fix has worked. */
+function frequencyOf(clients: readonly RejectedClient[]): string {
   const count = clients.reduce((sum, client) => sum + client.count, 0);
   const ages = clients.flatMap(({ ageMs }) => ageMs ?? []);
-  const last = ages.length === 0 ? '' : `, last ${ageText(Math.min(...ages))} ago`;
-  return `a client at ${addresses.slice(0, addressesMax).join(', ')}${more} ${text} (${count} times${last})`;
+  return `${count} times${ages.length === 0 ? '' : `, last ${ageText(Math.min(...ages))} ago`}`;
 }
 
 /** etcd does not log which certificate it rejected, so the name comes from our own records or from the address. */

@@ -59,8 +59,11 @@ export const rejectionsPeriodMs = 5 * 60_000;
 export const rejectedClientsMax = 50;
 
 export const rejectedClientSchema = z.object({
+  /** Empty for the reason `login`. */
   address: z.string().max(100),
   reason: z.string().max(40),
+  /** Set for the reason `login` if the user exists. */
+  user: z.string().max(100).exactOptional(),
   count: z.int().min(1),
   /** The age of the last rejection. Absent if the log has no timestamps. */
   ageMs: z.number().min(0).exactOptional(),
