@@ -176,6 +176,12 @@ export class RunningCluster {
       },
       put: async (key: string, value: string) => serving() && this.keys.set(key, value),
       get: async (key: string) => ({ kind: 'found', value: this.keys.get(key) }),
+      read: async (key: Buffer) => {
+        const value = serving() && this.keys.get(key.toString());
+        return value === undefined ? undefined : { key, value: Buffer.from(value) };
+      },
+      // Every key has a lease.
+      listLeases: () => [{ id: '1', keys: [...this.keys.keys()].map((key) => Buffer.from(key)) }],
       delete: async (key: string) => this.keys.delete(key),
       compact: async (revision: string) => this.history.push(`compact ${revision}`),
       defragment: async () => this.history.push(`defragment ${serving().name}`),

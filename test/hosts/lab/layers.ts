@@ -21,9 +21,12 @@ import { cacheDir, runDir } from './paths.js';
 
 /**
  * `agent` and `coordinator`: the package, as `apt install` leaves it. `dnf`: Debian's rpm, dnf and createrepo-c, with no
- * RPM installed. `patroni`: Patroni and a PostgreSQL that has never started.
+ * RPM installed. `patroni`: Patroni and a PostgreSQL that has never started. `newestPatroni`: replaces that Patroni with
+ * the release from PyPI.
  */
-export type LayerName = 'agent' | 'coordinator' | 'dnf' | 'patroni';
+export type LayerName = 'agent' | 'coordinator' | 'dnf' | 'patroni' | 'newestPatroni';
+
+export const newestPatroni = '4.1.6';
 
 interface Layer {
   readonly name: LayerName;
@@ -59,6 +62,26 @@ const layers: Readonly<Record<LayerName, () => Promise<Layer>>> = {
       // Patroni creates its own cluster.
       writeFileSync(join(settings, 'createcluster.conf'), 'create_main_cluster = false\n');
     }),
+  newestPatroni: async () => ({
+    name: 'newestPatroni',
+    key: newestPatroni,
+    async make(root) {
+      const venv = join(runDir, 'patroni-venv');
+      const modules = join(root, 'usr/lib/python3/dist-packages');
+      rmSync(join(modules, 'patroni'), { recursive: true });
+      await mustRun('python3', ['-m', 'venv', venv], { timeoutMs: installMsMax });
+      const install = [
+        'install',
+        '--no-deps',
+        '--no-compile',
+        '--target',
+        modules,
+        `patroni==${newestPatroni}`,
+      ];
+      await mustRun(join(venv, 'bin', 'pip'), install, { timeoutMs: installMsMax });
+      rmSync(venv, { recursive: true });
+    },
+  }),
 };
 
 function ofDeb(name: LayerName, deb: string): Layer {

@@ -242,34 +242,48 @@ export function stopOtherEtcdAdvice(node: string): string {
   return `if that etcd is no longer needed, and no quorum depends on it, on ${node}: systemctl disable --now etcd`;
 }
 
-export function grantAccessAdvice(locked: readonly LockedOutApplication[]): string {
-  return [`eval "$(${coordinator()} env)"`, ...locked.flatMap(commandsFor)].join('\n');
+/** `patroniPrefixes` returns the key prefixes that a Patroni user needs, or none if no Patroni is known to run. */
+export function grantAccessAdvice(
+  locked: readonly LockedOutApplication[],
+  patroniPrefixes: (user: string) => readonly string[] = () => [],
+): string {
+  const commands = locked.flatMap((each) =>
+    commandsFor(each, each.program === 'patroni' ? patroniPrefixes(each.user) : []),
+  );
+  return [`eval "$(${coordinator()} env)"`, ...commands].join('\n');
 }
 
-function commandsFor({ user, program, lacks, needsPassword }: LockedOutApplication): string[] {
+function commandsFor(
+  { user, program, lacks, needsPassword }: LockedOutApplication,
+  prefixes: readonly string[],
+): string[] {
   const name = shellQuote(user);
   if (lacks === 'certificate')
     return [
       `${coordinator()} certs client ${name} ${program === 'patroni' ? '--no-cn' : '--cn'}   # deploy it before you continue`,
     ];
-  const password =
-    program === 'patroni' ? '   # set the same username and password in Patroni, and reload it' : '';
+  // With a password, an old patronictl cannot pause the cluster while authentication is disabled.
+  const when =
+    prefixes.length > 0
+      ? 'do not give Patroni the password until the next plan says so'
+      : 'set the same username and password in Patroni';
+  const password = program === 'patroni' ? `   # ${when}` : '';
   const add =
     lacks === 'user' ? [`etcdctl user add ${name}${needsPassword ? password : ' --no-password'}`] : [];
   // kube-apiserver needs the root role because it compacts the database, which no other role may do.
   if (program === 'kube-apiserver') return [...add, `etcdctl user grant-role ${name} root`];
+  const grant = (words: readonly string[]): string =>
+    [
+      ...words.map((prefix) => `etcdctl role grant-permission ${name} readwrite --prefix=true ${prefix}`),
+      `etcdctl user grant-role ${name} ${name}`,
+    ].join(' && ');
+  const role = [...add, `etcdctl role add ${name}`];
+  if (prefixes.length > 0) return [...role, grant(prefixes.map(shellQuote))];
+  if (program === 'patroni')
+    return [...role, `${grant(['/service/'])}   # /service/ is Patroni's namespace setting`];
   // Write the key prefix as `${KEY_PREFIX:?}`, so that the command fails until the user sets that variable. If the user
   // pasted a plain placeholder without editing it, etcd would accept it as the prefix.
-  const prefix = program === 'patroni' ? '/service/' : `"\${KEY_PREFIX:?}"`;
-  const hint =
-    program === 'patroni'
-      ? "/service/ is Patroni's namespace setting"
-      : "set KEY_PREFIX to the application's key prefix";
-  return [
-    ...add,
-    `etcdctl role add ${name}`,
-    `etcdctl role grant-permission ${name} readwrite --prefix=true ${prefix} && etcdctl user grant-role ${name} ${name}   # ${hint}`,
-  ];
+  return [...role, `${grant([`"\${KEY_PREFIX:?}"`])}   # set KEY_PREFIX to the application's key prefix`];
 }
 
 export function addInstallSourceAdvice(): string {

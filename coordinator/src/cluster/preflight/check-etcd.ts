@@ -5,10 +5,12 @@
 
 import {
   checkVersionSupport,
+  cipherSuitesOption,
   compareVersions,
   isOlderMinor,
   leaseRevocationFixedIn,
   minorOf,
+  offersTripleDes,
   parseEtcdVersion,
   skipsMinor,
 } from '@etcd-agent/etcd';
@@ -16,12 +18,14 @@ import { moveDataAsideCommand } from '@etcd-agent/protocol';
 import type { AdviceContext } from '../../base/advice/advice.js';
 import {
   changeThenApplyAdvice,
+  editTopologyAdvice,
   keepClusterAdvice,
   refusalAdvice,
   stopOtherEtcdAdvice,
 } from '../../base/advice/refusals.js';
 import { coordinator, formatStoredCommand } from '../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../base/failure.js';
+import type { Topology } from '../../store/topology/read.js';
 import { newestVersion } from '../agents/plan/versions.js';
 import { dataDirUnreadableAdvice, directoryInaccessibleAdvice } from './advice.js';
 import {
@@ -134,6 +138,30 @@ export function checkLeaseRevocation(
     preflightFinding(nodeAddress, 'etcd-leases', 'warn', message, {
       next: `if applications use leases for locks or elections, use etcd ${fixed} or a later patch release`,
     }),
+  ];
+}
+
+/** Judges by version, because etcd would log a probe that it rejects, and `status` would report that. */
+export function checkCipherSuites(
+  { nodeAddress, facts: { etcd } }: PreflightReport,
+  { etcd: { options }, pkiSettings }: Topology,
+): PreflightFinding[] {
+  const version = etcd.kind === 'found' ? parseEtcdVersion(etcd.version) : undefined;
+  const isRestricted =
+    options?.[cipherSuitesOption] !== undefined || options?.ETCD_TLS_MIN_VERSION === 'TLS1.3';
+  if (version === undefined || !offersTripleDes(version) || isRestricted) return [];
+  if (pkiSettings.leaf.key.algo !== 'rsa') return [];
+  const suites = 'TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384';
+  return [
+    preflightFinding(
+      nodeAddress,
+      'ciphers',
+      'warn',
+      `etcd ${version.text} accepts 3DES, which security scanners report`,
+      {
+        next: editTopologyAdvice(`set cipher-suites: [${suites}] in etcd.options`),
+      },
+    ),
   ];
 }
 

@@ -39,6 +39,8 @@ export const preflightCheckNames = [
   'snapshots',
   'healing',
   'access',
+  'ciphers',
+  'patroni',
   'certificates',
 ] as const;
 export type PreflightCheckName = (typeof preflightCheckNames)[number];

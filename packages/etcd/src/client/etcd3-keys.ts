@@ -86,15 +86,8 @@ class Etcd3Keys implements KeyClient, LeaseReader {
     return found;
   }
 
-  async *listLeases(): ReturnType<LeaseReader['listLeases']> {
-    const { leases } = await withEtcd3(this.rpc, ({ lease }) => lease.leaseLeases());
-    for (let at = 0; at < leases.length; at += leasesAtOnce) {
-      const batch = leases.slice(at, at + leasesAtOnce);
-      const replies = await withEtcd3(this.rpc, ({ lease }) =>
-        Promise.all(batch.map(({ ID }) => lease.leaseTimeToLive({ ID, keys: true }))),
-      );
-      for (const { ID, keys } of replies) yield { id: leaseId(ID), keys };
-    }
+  listLeases(): ReturnType<LeaseReader['listLeases']> {
+    return listLeases(this.rpc);
   }
 
   read(key: Uint8Array): Promise<KeyValue | undefined> {
@@ -150,6 +143,17 @@ class Etcd3Keys implements KeyClient, LeaseReader {
 
   close(): void {
     this.rpc.close();
+  }
+}
+
+export async function* listLeases(rpc: Rpc): ReturnType<LeaseReader['listLeases']> {
+  const { leases } = await withEtcd3(rpc, ({ lease }) => lease.leaseLeases());
+  for (let at = 0; at < leases.length; at += leasesAtOnce) {
+    const batch = leases.slice(at, at + leasesAtOnce);
+    const replies = await withEtcd3(rpc, ({ lease }) =>
+      Promise.all(batch.map(({ ID }) => lease.leaseTimeToLive({ ID, keys: true }))),
+    );
+    for (const { ID, keys } of replies) yield { id: leaseId(ID), keys };
   }
 }
 

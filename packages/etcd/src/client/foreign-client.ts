@@ -3,8 +3,11 @@
  * client certificate, a password or neither. Only `addAdministrator` and `deleteUser` change data. However, etcd
  * sends some reads through raft, which advances the raft index: a successful login, `alarms` and `users`.
  */
+import type { LeaseReader, StoredKey } from '../keys/key-client.js';
+import { singleKeyRange } from '../keys/key-range.js';
 import { type EtcdUser, listUsers, probeAuth } from './auth-client.js';
 import { withEtcd3 } from './etcd3-client.js';
+import { listLeases } from './etcd3-keys.js';
 import { type Login, operatorSession } from './login-session.js';
 import { createMemberClient, type EtcdMemberClient, listMembers } from './member-client.js';
 import { type RangePage, type RangeQuery, readRange } from './read-range.js';
@@ -17,10 +20,12 @@ export interface ForeignEtcdClient
       EtcdMemberClient,
       'endpoint' | 'status' | 'alarms' | 'hashKV' | 'preload' | 'records' | 'moveLeader' | 'close'
     >,
+    LeaseReader,
     Pick<SnapshotClient, 'snapshot'> {
   /** Returns the member's local view of the membership, and its own IDs. Works without quorum. */
   memberList(): ReturnType<typeof listMembers>;
   range(query: RangeQuery): Promise<RangePage>;
+  read(key: Uint8Array): Promise<StoredKey | undefined>;
   /** Requires quorum. */
   isAuthEnabled(): Promise<boolean>;
   /** Requires the root role if authentication is enabled. */
@@ -43,6 +48,8 @@ export function connectForeignEtcd(
     ...createSnapshotClient(rpc, openStream),
     memberList: () => listMembers(rpc, false),
     range: (query) => readRange(rpc, query),
+    read: async (key) => (await readRange(rpc, singleKeyRange(key))).keys[0],
+    listLeases: () => listLeases(rpc),
     isAuthEnabled: () => probeAuth(rpc),
     users: () => listUsers(rpc),
     addAdministrator: ({ name, password }) =>

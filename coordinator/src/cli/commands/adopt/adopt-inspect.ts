@@ -7,6 +7,7 @@ import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
+import { searchForeignPatroni } from '../../../operations/adopt/inspect/inspect-patroni.js';
 import { observeCluster } from '../../../operations/adopt/inspect/observe-cluster.js';
 import { observeHosts } from '../../../operations/adopt/inspect/observe-hosts.js';
 import { draftTopology } from '../../../operations/adopt/inspect/plan/draft-topology.js';
@@ -43,9 +44,10 @@ export async function adoptInspectHandler(
   const connection = await foreignConnectionFromFlags(options);
   // The agents are asked first, so that this command's own connections are not listed as clients.
   const agents = await observeHosts(context);
-  const cluster = await context.progress.phase('Query etcd', () =>
-    observeCluster(connection, options.timeoutMs),
-  );
+  const cluster = await context.progress.phase('Query etcd', async () => {
+    const observed = await observeCluster(connection, options.timeoutMs);
+    return { ...observed, patroni: await searchForeignPatroni(connection, observed, options.timeoutMs) };
+  });
   const facts = { ...cluster, hosts: agents.kind === 'asked' ? agents.hosts : [] };
   const inspection = planInspection(facts);
   const blocker = inspection.findings.some(({ id }) => id === 'stackedControlPlane')
@@ -92,6 +94,7 @@ function inspectionDocument(facts: InspectionFacts, { members, findings }: Adopt
     members: members.map((each) => memberDocument(each, findings)),
     ports,
     hosts,
+    patroni: facts.patroni?.clusters ?? [],
     findings,
   };
 }

@@ -6,6 +6,8 @@ import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
+import { openCluster } from '../../../cluster/record/open-cluster.js';
+import { describeV2Keys } from '../../../cluster/status/security/v2-usage.js';
 import { takeOnDemandSnapshot } from '../../../operations/backup/snapshots/save-on-demand.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { savedSnapshotText } from './snapshot-view.js';
@@ -17,11 +19,13 @@ export async function snapshotSaveHandler(
   const taken = await takeOnDemandSnapshot(context, { ...flags, directory: process.cwd() });
   const { source, unlisted, ...snapshot } = taken;
   const outOfTouch = source.role === 'out of touch';
+  const v2Keys = await describeV2Keys(await openCluster(context.stateDir));
   return {
     document: { kind: 'Snapshot', ...snapshot, role: source.role },
     table: savedSnapshotText(taken),
     exit: outOfTouch || taken.defect !== undefined ? 'degraded' : 'ok',
     notes: [
+      ...(v2Keys === undefined ? [] : [`warning: ${v2Keys}; the snapshot omits them`]),
       ...(outOfTouch
         ? [
             `warning: ${source.name} has lost contact with the other members, so the snapshot may be missing recent writes`,

@@ -1,7 +1,9 @@
 /** `coordinator auth status|enable|disable`. */
+import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
+import { describeConflict } from '../../../cluster/patroni/plan/conflicts.js';
 import { declinedFailure, formatNumberedSteps, runChange } from '../../../operations/runner/run-change.js';
 import { authChange, observeAuth } from '../../../operations/security/clients/authentication.js';
 import { findLockedOutClients } from '../../../operations/security/clients/plan/access.js';
@@ -63,18 +65,20 @@ async function authSwitch(
   const { kind, plan, observed, steps, notes } = outcome;
   if (kind === 'declined') throw declinedFailure();
   const isDone = kind === 'done';
+  const conflicts = plan.patroniConflicts ?? [];
   return {
     document: {
       kind: 'AccessControl',
       enabled: isDone ? enabled : observed.access.enabled,
       outcome: kind,
       steps,
-      warnings: plan.warnings,
+      warnings: [...plan.warnings, ...conflicts.map(describeConflict)],
     },
     table: isDone || steps.length === 0 ? stateText(enabled) : formatNumberedSteps(steps),
     notes: [
       ...warningsOf(plan),
       ...notes,
+      ...(isDone ? conflicts.flatMap(({ after }) => after).map(nextStep) : []),
       ...(isDone && enabled ? [`if an application is rejected: ${coordinator()} auth disable`] : []),
     ],
   };

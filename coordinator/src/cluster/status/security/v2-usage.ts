@@ -2,9 +2,9 @@
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { servesV2Api } from '../../auth/plan/authentication.js';
-import { httpGetText } from '../../members/http-get-text.js';
+import { etcdNetwork } from '../../members/etcd-network.js';
 import type { ClusterView } from '../../members/probe-members.js';
-import type { Cluster } from '../../record/open-cluster.js';
+import { type Cluster, readClusterRecord } from '../../record/open-cluster.js';
 import type { HardeningFacts } from './hardening.js';
 
 const limits = { msMax: 2_000, bytesMax: 4 * 1024 * 1024 };
@@ -17,13 +17,34 @@ export async function readV2ApiUsage(
   const member = observed?.endpoints.find(({ health }) => health.kind === 'healthy');
   const version = parseEtcdVersion(member?.status?.version ?? '');
   if (version === undefined || !servesV2Api(version, topology.etcd.options?.ETCD_ENABLE_V2)) return undefined;
-  const text = await httpGetText(
-    `${member!.endpoint}/v2/keys/`,
-    await readAdminCredentials(state),
-    limits,
-  ).catch(() => '');
   return {
     isOnByDefault: servesV2Api(version, undefined),
-    hasKeys: text === '' ? null : text.includes('"nodes"'),
+    hasKeys: await hasV2Keys(state, [member!.endpoint]),
   };
+}
+
+/** Says that the cluster has keys that no snapshot contains, if it serves the v2 API. Needs no quorum. */
+export async function describeV2Keys({
+  state,
+  topology,
+  nodeAddresses,
+}: Cluster): Promise<string | undefined> {
+  const version = parseEtcdVersion((await readClusterRecord(state))?.etcdVersion ?? '');
+  if (version === undefined || !servesV2Api(version, topology.etcd.options?.ETCD_ENABLE_V2)) return undefined;
+  const hasKeys = await hasV2Keys(
+    state,
+    nodeAddresses.map(({ clientURL }) => clientURL),
+  );
+  if (hasKeys === false) return undefined;
+  return `the cluster ${hasKeys ? 'has' : 'may have'} keys in the v2 API, such as those of a Patroni with an etcd: section (see docs/guides/patroni.md#leave-the-v2-api)`;
+}
+
+/** Returns null if no endpoint answers. */
+async function hasV2Keys(state: Cluster['state'], endpoints: readonly string[]): Promise<boolean | null> {
+  const credentials = await readAdminCredentials(state);
+  const listings = endpoints.map((url) => etcdNetwork.getText(`${url}/v2/keys/`, credentials, limits));
+  return Promise.any(listings).then(
+    (text) => (text === '' ? null : text.includes('"nodes"')),
+    () => null,
+  );
 }

@@ -5,6 +5,7 @@ import { systemClock } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { durationText } from '../../../base/durations.js';
+import { patronictlCommand } from '../../../cluster/patroni/plan/patronictl.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { saveMigration } from '../../../store/state/migration-record.js';
@@ -15,7 +16,6 @@ import { openSnapshotFile } from '../../recovery/from-snapshot/pipeline/open-sna
 import type { RestorePlan } from '../../recovery/from-snapshot/plan/plan-restore.js';
 import { reviewWarnings } from '../../recovery/from-snapshot/plan/review-findings.js';
 import { RestoreChange, type RestoreObservation } from '../../recovery/from-snapshot/restore-change.js';
-import { patronictlCommand } from '../../recovery/locks/plan/patroni.js';
 import type { AuditedSteps, Change, ChangeOutline, ResourceScope } from '../../runner/change.js';
 import type { ForeignConnection } from '../connect/connection.js';
 import {

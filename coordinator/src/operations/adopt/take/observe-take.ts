@@ -9,6 +9,7 @@ import { agentFeatureLevels } from '../../../cluster/agents/query-agents.js';
 import { connectToNodes, runOnAllAgents } from '../../../cluster/link/connect.js';
 import { SlowAgentFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
+import { findConflictsOfChange, type PatroniConflict } from '../../../cluster/patroni/plan/conflicts.js';
 import {
   type Cluster,
   clusterLinkCredentials,
@@ -23,8 +24,11 @@ import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import { topologyDocument } from '../../../store/topology/schema/spellings.js';
 import type { ResourceScope } from '../../runner/change.js';
 import type { ForeignConnection } from '../connect/connection.js';
+import { searchForeignPatroni } from '../inspect/inspect-patroni.js';
 import { observeCluster } from '../inspect/observe-cluster.js';
 import { inspectHosts } from '../inspect/observe-hosts.js';
+import { adoptionAsChange } from '../inspect/plan/evaluate-patroni.js';
+import { matchMembers } from '../inspect/plan/match-members.js';
 import { observeAdoptedPki } from '../pki/observe-pki.js';
 import type { AdoptedPkiPlan } from '../pki/plan/pki-facts.js';
 import { planAdoptedPki } from '../pki/plan/plan-pki.js';
@@ -42,6 +46,7 @@ export interface TakeoverObservation extends TakeoverFacts {
   /** The cluster with the derived topology. */
   readonly cluster: Cluster;
   readonly topologyText: string;
+  readonly patroniConflicts: readonly PatroniConflict[];
   readonly clusterId: string;
   readonly record: ClusterRecord | undefined;
   readonly links: readonly NodeLink[];
@@ -111,7 +116,20 @@ export async function observeTakeover(
       return [name, await call('adopt.check', { memberId, version })] as const;
     }),
   );
-  const common = { members, version, taken, checks, clusterId, record, v2Keys: found.v2.keys };
+  const patroniConflicts = findConflictsOfChange(
+    await searchForeignPatroni(connection, found, etcdMsMax),
+    adoptionAsChange(facts, matchMembers(facts)),
+  );
+  const common = {
+    members,
+    version,
+    taken,
+    checks,
+    clusterId,
+    record,
+    v2Keys: found.v2.keys,
+    patroniConflicts,
+  };
   if (taken.length > 0) {
     const topologyText = (await state.text('cluster.yaml'))!;
     return { ...common, cluster: stored, topology, topologyText, links: connections.links, pki: undefined };

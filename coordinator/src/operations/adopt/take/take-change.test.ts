@@ -41,6 +41,7 @@ async function setUp(taken: string[] = []) {
     version: '3.5.16',
     clusterId: record.clusterId,
     topologyText: threeNodeTopology,
+    patroniConflicts: [],
     record: await readClusterRecord(world.state),
     members: world.members.map(({ endpoint: url, status }, at) => ({
       node: `n${at}`,

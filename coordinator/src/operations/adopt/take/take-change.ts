@@ -3,6 +3,7 @@ import { systemClock } from '@etcd-agent/platform';
 import { rerunCommand } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { ensureEtcdLogin } from '../../../cluster/auth/etcd-login.js';
+import { describeConflict } from '../../../cluster/patroni/plan/conflicts.js';
 import { newClusterRecord } from '../../../cluster/record/cluster-record.js';
 import { nodeAddressOf } from '../../../cluster/record/open-cluster.js';
 import { recordInstalledCertificates } from '../../../cluster/revocation/node-ledger.js';
@@ -48,7 +49,8 @@ export function takeoverChange(
       rehearseTakeover(context, observed, ready),
       accessTo(connection, observed).requireEqualHashes(),
     ]);
-    return [...warnings, ...(observed.pki?.warnings ?? []), ...notes];
+    const conflicts = observed.patroniConflicts.map((conflict) => `warning: ${describeConflict(conflict)}`);
+    return [...warnings, ...(observed.pki?.warnings ?? []), ...notes, ...conflicts];
   };
   return {
     action: 'adopt take',

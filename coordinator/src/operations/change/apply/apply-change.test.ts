@@ -4,6 +4,7 @@ import * as login from '../../../cluster/auth/etcd-login.js';
 import * as authority from '../../../store/ca/authority.js';
 import { issueOperatorCertificate } from '../../../store/ca/issue.js';
 import { readAuthority } from '../../../store/ca/signing-authority.js';
+import { patroniRegistration } from '../../../testing/patroni.js';
 import {
   type RunningCluster,
   runningCluster,
@@ -302,4 +303,15 @@ describe('retirement', () => {
       expect(retired()).toEqual(['n2']);
     },
   );
+});
+
+it('a change that keeps an older Patroni from starting has a warning that names its members', async () => {
+  cluster.setAll({ version: '3.6.18', installedVersion: '3.6.18' });
+  cluster.keys.set('/service/db/members/pg1', patroniRegistration('3.0.2'));
+  cluster.etcd = { isOn: async () => true, users: async () => [], needsPasswords: () => false };
+  const conflict = expect.stringMatching(/\(pg1 3.0.2\).*cannot start again/);
+  expect((await apply(tuned)).warnings).not.toContainEqual(conflict);
+  expect(
+    (await apply(`${threeNodeTopology}etcd: { clientCertificates: require }\n`)).warnings,
+  ).toContainEqual(conflict);
 });

@@ -5,6 +5,9 @@ import type { UploadConfig, WebhookConfig } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
+import { observePatroni } from '../../../cluster/patroni/observe-patroni.js';
+import { describeConflict, findConflictsOfChange } from '../../../cluster/patroni/plan/conflicts.js';
+import { etcdSetupOf } from '../../../cluster/patroni/plan/facts.js';
 import { saveTopology } from '../../../cluster/record/cluster-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
@@ -51,7 +54,13 @@ import { executeApply, issueCertificatesForNewAddresses } from './execute-apply.
 import { hardeningWarnings, issueHardeningCertificates } from './harden-certificates.js';
 import { monitoringNotes } from './monitoring-notes.js';
 import { observePlaintextClients } from './observe-plaintext.js';
-import type { ApplyFacts, ApplyPlan, ApplyRequest, LiveApplyPlan } from './plan/apply-facts.js';
+import type {
+  ApplyFacts,
+  ApplyPlan,
+  ApplyRequest,
+  LiveApplyPlan,
+  LiveClusterFacts,
+} from './plan/apply-facts.js';
 import { describeApplySteps, planApply } from './plan/plan-apply.js';
 import { clientCertificateWarnings } from './plan/plan-hardening.js';
 import { plaintextListenerWarnings } from './plan/plan-plaintext.js';
@@ -143,6 +152,7 @@ export function applyChange(
         const warnings = [
           ...ofWal,
           ...(await clientWarnings(cluster, target, connections)),
+          ...(changesEtcd && live !== undefined ? await patroniWarnings(cluster, target, plan, live) : []),
           ...(await rehearseTopology(context, {
             connections: { links: connections.links, failures: [] },
             topology: target,
@@ -336,6 +346,18 @@ async function clientWarnings(
   const after = target.etcd.clientCertificates;
   const clients = before === after ? [] : await listConnectedClients(links, nodeAddresses);
   return clientCertificateWarnings(before, after, [...new Set(clients.map(({ address }) => address))]);
+}
+
+async function patroniWarnings(
+  cluster: Cluster,
+  target: ParsedTopology['topology'],
+  { restarts, voters }: LiveApplyPlan,
+  { state }: LiveClusterFacts,
+): Promise<string[]> {
+  const { search, etcd } = await observePatroni(cluster, state.members);
+  const sendsSigterm = voters.before === 1 && restarts.length > 0;
+  const change = { before: etcd, after: etcdSetupOf(target, etcd), sendsSigterm };
+  return findConflictsOfChange(search, change).map((conflict) => `warning: ${describeConflict(conflict)}`);
 }
 
 function confirmationOf(

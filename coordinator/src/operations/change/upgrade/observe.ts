@@ -4,6 +4,7 @@ import { mkdtemp, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
+  compareVersions,
   divergesWithAuth,
   type EtcdVersion,
   effectiveQuota,
@@ -25,6 +26,7 @@ import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';
 import type { AdminCredentials } from '../../../cluster/members/probe-members.js';
+import { observePatroni } from '../../../cluster/patroni/observe-patroni.js';
 import { type MaintenanceContext, openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { saveSnapshot } from '../../backup/snapshots/save-snapshot.js';
 import { readSnapshotBackend } from '../../backup/snapshots/snapshot-file.js';
@@ -97,6 +99,9 @@ export async function readUpgradeFacts(
     quotaBytes: effectiveQuota(cluster.topology.etcd),
     authEnabled: needsAuth ? await withAuthClient(maintenance, (access) => access.isOn()) : undefined,
     downgradeTarget: await downgradeTarget(state, credentials),
+    patroni: members.some(({ running }) => compareVersions(running, target.version) !== 0)
+      ? await observePatroni(cluster, state.members)
+      : undefined,
     recorded: record.etcdVersion,
     hasUndeliveredSpec: connections.links.some(({ hello }) => hello.generation < record.generation),
     snapshotExists:

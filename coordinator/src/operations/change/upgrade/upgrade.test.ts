@@ -6,6 +6,7 @@ import * as authority from '../../../store/ca/authority.js';
 import { ownIncarnationId } from '../../../testing/bootstrap-scenarios.js';
 import { bootstrappedTestCluster, fakeConnections, fakeLink } from '../../../testing/fake-agents.js';
 import { healStatusOf } from '../../../testing/healing.js';
+import { patroniRegistration } from '../../../testing/patroni.js';
 import { type RunningCluster, runningCluster } from '../../../testing/running-cluster.js';
 import { brokenConnection, type RunningNode } from '../../../testing/running-node.js';
 import { threeNodeTopology } from '../../../testing/topologies.js';
@@ -72,6 +73,15 @@ describe('an upgrade from etcd 3.5 to 3.6', () => {
     vi.spyOn(verification, 'verifyTakenSnapshot').mockResolvedValue({} as never);
     vi.spyOn(downgrade, 'enableDowngrade').mockImplementation(logging('convert'));
     vi.spyOn(downgrade, 'disableDowngrade').mockImplementation(logging('cancel downgrade'));
+  });
+
+  test('warns about a conflict with Patroni, but proceeds', async () => {
+    cluster.keys.set('/service/db/members/pg1', patroniRegistration('3.0.2'));
+    Object.assign(cluster.etcd, { users: async () => [], needsPasswords: () => false });
+    for (const each of cluster.nodes) each.set({ version: '3.6.8', installedVersion: '3.6.9' });
+    const { kind, warnings } = await upgrade();
+    expect(kind).toBe('done');
+    expect(warnings[0]).toMatch(/\/service\/db\/ \(pg1 3.0.2\).*only to the root role/);
   });
 
   test('needs confirmation, saves a snapshot, restarts each member and records the version', async () => {

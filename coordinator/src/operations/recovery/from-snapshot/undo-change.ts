@@ -8,6 +8,7 @@ import { oldestInstalledVersion } from '../../../cluster/agents/etcd-versions.js
 import { expectedAuth } from '../../../cluster/auth/auth-drift.js';
 import { isLoginNewerThan } from '../../../cluster/auth/etcd-login.js';
 import type { KnownAuthSettings } from '../../../cluster/auth/plan/authentication.js';
+import { patronictlCommand } from '../../../cluster/patroni/plan/patronictl.js';
 import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import {
@@ -21,7 +22,6 @@ import type { ClusterRecord } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { rehearseTopology } from '../../rehearsal/rehearse.js';
 import type { Change, ResourceScope } from '../../runner/change.js';
-import { patronictlCommand } from '../locks/plan/patroni.js';
 import { linksForNodes, observeForUndo, observeRevisions } from './observe.js';
 import { readBootstrappedRecord, readRecordBeforeOperation, recordAuthSettings } from './pipeline/record.js';
 import type { ClusterOperationContext, ClusterOperationResult } from './pipeline/run-operation.js';

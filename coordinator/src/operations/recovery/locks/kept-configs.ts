@@ -2,9 +2,9 @@
 
 import type { KeyEdit } from '@etcd-agent/etcd';
 import { decodeLatin1, formatKey, parseJsonObject, valueDigest } from '@etcd-agent/etcd';
+import { LiveKeyReader } from '../../../cluster/members/live-key-reader.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
-import { LiveKeyReader } from './live-key-reader.js';
 import type { LockReport } from './plan/lock-report.js';
 
 type Edited = NonNullable<ClusterRecord['edited']>;

@@ -11,8 +11,8 @@ import {
   stolonKeyOfKeeper,
   valueDigest,
 } from '@etcd-agent/etcd';
+import { LiveKeyReader } from '../../../cluster/members/live-key-reader.js';
 import { type Cluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
-import { LiveKeyReader } from './live-key-reader.js';
 import { compareLeasedKeys, unknownLeasedKeyComparison } from './plan/leased-keys.js';
 import type { LockReport } from './plan/lock-report.js';
 import { type PatroniFacts, patroniKeys, planPatroniRestore } from './plan/patroni.js';

@@ -8,6 +8,8 @@ import { readAuthState, withAuthClient } from '../../../cluster/auth/auth-state.
 import { ensureEtcdLogin } from '../../../cluster/auth/etcd-login.js';
 import { combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
+import { observePatroni } from '../../../cluster/patroni/observe-patroni.js';
+import { describeConflict } from '../../../cluster/patroni/plan/conflicts.js';
 import { type MaintenanceContext, openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { readIssuedCertificates, validCertificates } from '../../../store/ca/ledger/issued-certificates.js';
@@ -36,9 +38,11 @@ export function authChange(stateDir: string, enabled: boolean): Change<ObservedA
     duringAdoption: 'refused',
     async observe(scope) {
       const observed = await observeAuth(stateDir);
-      if (!enabled || observed.access.enabled) return observed;
+      if (observed.access.enabled === enabled) return observed;
+      const patroni = await observePatroni(observed.maintenance.cluster, observed.members.members);
+      if (!enabled) return { ...observed, patroni };
       const { links, ...agents } = await observeAgents(scope, observed.maintenance);
-      return { ...observed, agents, links };
+      return { ...observed, patroni, agents, links };
     },
     plan: enabled ? planAuthEnable : planAuthDisable,
     outline({ steps }, { maintenance, access }) {
@@ -51,6 +55,11 @@ export function authChange(stateDir: string, enabled: boolean): Change<ObservedA
         confirmation: access.enabled === enabled ? undefined : { question },
       };
     },
+    // Unlike the preview, these warnings are also shown with --yes.
+    rehearse: ({ patroniConflicts = [] }) =>
+      patroniConflicts.length === 0
+        ? undefined
+        : Promise.resolve(patroniConflicts.map((conflict) => `warning: ${describeConflict(conflict)}`)),
     async execute({ steps }, { maintenance, links = [] }, operation) {
       const { state, topology } = maintenance.cluster;
       const actions: Record<AuthStep, () => Promise<void>> = {

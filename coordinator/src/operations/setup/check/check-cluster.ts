@@ -11,7 +11,8 @@ import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { checkAgentConfig } from '../../../cluster/preflight/check-agent-config.js';
 import { checkAuthentication } from '../../../cluster/preflight/check-authentication.js';
 import { checkDependentUnits } from '../../../cluster/preflight/check-dependents.js';
-import { checkLeaseRevocation } from '../../../cluster/preflight/check-etcd.js';
+import { checkCipherSuites, checkLeaseRevocation } from '../../../cluster/preflight/check-etcd.js';
+import { checkPatroni } from '../../../cluster/preflight/check-patroni.js';
 import { evaluatePreflight } from '../../../cluster/preflight/evaluate.js';
 import { type PreflightFinding, preflightFinding } from '../../../cluster/preflight/findings.js';
 import { runPreflight } from '../../../cluster/preflight/run.js';
@@ -99,10 +100,12 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
         new Map(decisions.filter(needsEtcdInstall).map((each) => [each.node, describeInstallDecision(each)])),
       ).map((each) => storage.find(({ node, check }) => node === each.node && check === each.check) ?? each),
       ...reports.flatMap((report) => checkLeaseRevocation(report, nodeAddresses.length)),
+      ...reports.flatMap((report) => checkCipherSuites(report, topology)),
       ...disks.flatMap(({ value }) => value),
       ...(await queryDependentUnits(links)).flatMap(checkDependentUnits),
       ...healingFindings(diagnosis),
       ...(await checkAuthentication(cluster, record, diagnosis.members)),
+      ...(record?.completedAt === undefined ? [] : await checkPatroni(cluster, diagnosis.members)),
       ...expiries
         .flatMap(({ node, rows }) => expiryFindings(node, rows))
         .filter(({ node, result }) => node !== own || result !== 'ok'),

@@ -2,6 +2,7 @@
 import type { Alarm, EtcdErrorKind, Member, MemberStatus } from '@etcd-agent/etcd';
 import type { Certificate, ExpiryStatus } from '@etcd-agent/pki';
 import type { RunningEtcd } from '@etcd-agent/protocol';
+import type { PatroniSearch } from '../../../../cluster/patroni/plan/facts.js';
 
 export interface CertificateFacts {
   readonly subject: string;
@@ -76,4 +77,5 @@ export interface HostFacts {
 export interface InspectionFacts extends ClusterFacts {
   /** Empty if no agents were asked. */
   readonly hosts: readonly HostFacts[];
+  readonly patroni?: PatroniSearch;
 }

@@ -95,6 +95,8 @@ const catalog = {
     'Clients that discover endpoints from the member list connect to their own host.',
     "Set advertise-client-urls to the host's address.",
   ],
+  patroniConflict: ['warning', 'PostgreSQL can become read-only, or lose its automatic failover.'],
+  patroniSettings: ['info', 'PostgreSQL depends on etcd more than it needs to.'],
   notChecked: ['info', 'This report may be incomplete.'],
   openAccess: [
     'critical',

@@ -3,6 +3,7 @@ import type { ExitCodeName } from '../../../../base/failure.js';
 import { evaluateAccessSecurity } from './evaluate-access.js';
 import { evaluateCluster, hasQuorum } from './evaluate-cluster.js';
 import { evaluateHosts } from './evaluate-hosts.js';
+import { evaluatePatroni } from './evaluate-patroni.js';
 import type { InspectionFacts } from './facts.js';
 import { findingSeverities, type InspectionFinding } from './finding-catalog.js';
 import { type MatchedMember, matchMembers } from './match-members.js';
@@ -20,6 +21,7 @@ export function planInspection(facts: InspectionFacts): AdoptionInspection {
     ...evaluateCluster(facts, members),
     ...evaluateAccessSecurity(facts, members),
     ...evaluateHosts(facts, members),
+    ...evaluatePatroni(facts, members),
   ].sort(
     (a, b) =>
       findingSeverities.indexOf(a.severity) - findingSeverities.indexOf(b.severity) ||

@@ -16,6 +16,7 @@ import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
 import { requireCapability } from '../../../../cluster/agents/plan/require-agents.js';
 import { refuseApparentQuorumLoss } from '../../../../cluster/members/plan/tls-failure.js';
+import { describeConflict, findConflictsOfChange } from '../../../../cluster/patroni/plan/conflicts.js';
 import { disruptionBlockers } from '../../../rolling/plan/next-member.js';
 import { refuseInsufficientQuota } from '../../../rolling/plan/quota-rules.js';
 import { checkUpgradePreconditions } from './preconditions.js';
@@ -98,7 +99,8 @@ export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): Up
     steps.push({ kind: 'start', nodes: down, irreversible: irreversible && up.length === 0 });
   if (members.some((member) => hasV2Requests(member, target))) steps.push({ kind: 'shortenLogs' });
   if (up.length > 0) steps.push({ kind: 'restart', nodes: up, canary, irreversible });
-  return { members, steps: [...steps, { kind: 'record' }], warnings: warningsOf(members, target, hasQuorum) };
+  const warnings = [...warningsOf(members, target, hasQuorum), ...patroniWarnings(facts)];
+  return { members, steps: [...steps, { kind: 'record' }], warnings };
 }
 
 export function describeUpgradeStep(step: UpgradeStep, { version }: UpgradeTarget): string {
@@ -187,6 +189,15 @@ function leftovers({
 /** Whether the member's raft log may contain v2 requests, which would prevent etcd 3.6 from starting. */
 function hasV2Requests({ running, v2Requests }: MemberUpgradeFacts, { version }: UpgradeTarget): boolean {
   return crossesVersion(running, version, '3.6.0') && v2Requests !== 0;
+}
+
+function patroniWarnings({ patroni, target, members }: UpgradeFacts): string[] {
+  if (patroni === undefined) return [];
+  const { search, etcd } = patroni;
+  const after = { ...etcd, versions: [target.version], mayBePackaged: target.sha256 === undefined };
+  return findConflictsOfChange(search, { before: etcd, after, sendsSigterm: members.length === 1 }).map(
+    describeConflict,
+  );
 }
 
 function warningsOf(

@@ -1,6 +1,7 @@
 /** Input to the upgrade planner. */
 import { compareVersions, type EtcdVersion, isAtLeast } from '@etcd-agent/etcd';
 import type { ClusterState } from '../../../../cluster/members/plan/member-states.js';
+import type { PatroniObservation } from '../../../../cluster/patroni/plan/facts.js';
 
 export interface UpgradeFacts {
   readonly target: UpgradeTarget;
@@ -23,6 +24,8 @@ export interface UpgradeFacts {
   readonly hasUndeliveredSpec?: boolean;
   /** Whether the file given with `--snapshot` already exists. */
   readonly snapshotExists: boolean;
+  /** Omitted if every member runs the target version. */
+  readonly patroni?: PatroniObservation | undefined;
 }
 
 export interface UpgradeTarget {

@@ -3,6 +3,7 @@
 import type { Progress } from '../../../../base/progress.js';
 import type { SnapshotCopy } from '../../../../cluster/agents/distribute.js';
 import type { Cluster } from '../../../../cluster/record/open-cluster.js';
+import { describeV2Keys } from '../../../../cluster/status/security/v2-usage.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 import { keptConfigDigests } from '../../locks/kept-configs.js';
 import {
@@ -68,7 +69,9 @@ export async function reviewSnapshot(
   const { edits, ...applications } = await progress.phase('Compare the leased keys', () =>
     reviewLocks(cluster, snapshot, exact, { isQuorumLost }),
   );
-  const findings = { ...applications, databaseWarnings: snapshot.warnings };
+  const v2Keys = await describeV2Keys(cluster);
+  const v2Warnings = v2Keys === undefined ? [] : [`${v2Keys}; snapshots omit them, so they are DELETED`];
+  const findings = { ...applications, databaseWarnings: [...snapshot.warnings, ...v2Warnings] };
   return {
     async applyEdits() {
       if (edits.length === 0)

@@ -1,7 +1,7 @@
 import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
+import { LiveKeyReader } from '../../../../cluster/members/live-key-reader.js';
 import { fakeLink } from '../../../../testing/fake-agents.js';
 import { keptConfigDigests } from '../../locks/kept-configs.js';
-import { LiveKeyReader } from '../../locks/live-key-reader.js';
 import type { InstallRequest } from './record.js';
 import { reviewLossless } from './review.js';
 import { isStillCurrent } from './stages.js';

@@ -1,7 +1,14 @@
 /** Describes the effect of a restore on locks, for its plan and its result. */
 import { nextStep, type OutputNote } from '../../../../base/advice/next-step.js';
+import {
+  listedClustersMax,
+  parsePatroniPrefix,
+  patronictlCommand,
+  patronictlCommands,
+  summarizeClusters,
+} from '../../../../cluster/patroni/plan/patronictl.js';
 import type { LeasedKeyComparison } from './leased-keys.js';
-import { type PatroniCluster, patronictlCommand } from './patroni.js';
+import type { PatroniCluster } from './patroni.js';
 
 export interface LockReport {
   readonly leasedKeys: LeasedKeyComparison;
@@ -19,7 +26,7 @@ export const noLockChanges: LockReport = {
 const shownKeysMax = 10;
 
 export function formatLockReport({ leasedKeys, patroni, stolon }: LockReport): string[] {
-  return [...leasedKeyLines(leasedKeys), ...patroni.flatMap(patroniLines), ...stolon.flatMap(stolonLines)];
+  return [...leasedKeyLines(leasedKeys), ...patroniLines(patroni), ...stolon.flatMap(stolonLines)];
 }
 
 export function pausedPatroniPrefixes({ patroni }: LockReport): string[] {
@@ -48,16 +55,25 @@ export function patroniResumeNotes(
     ...slotSteps(outdated),
     {
       text: 'Resume only when the list shows a leader on the highest timeline (TL); otherwise you can LOSE COMMITTED ROWS.',
-      commands: patronictlCommands('resume', prefixes),
+      commands: stepCommands('resume', prefixes),
     },
   ];
   return [
-    ...prefixes.map(
-      (prefix) =>
-        `Patroni cluster ${prefix} is paused: it neither fails over nor starts PostgreSQL until you resume it`,
-    ),
+    ...pausedLines(prefixes),
     "Follow these steps as postgres on the database hosts. BIN_DIR and DATA_DIR are in Patroni's configuration file.",
     ...steps.flatMap(({ text, commands }, index) => [`${index + 1}. ${text}`, ...commands.map(nextStep)]),
+  ];
+}
+
+function pausedLines(prefixes: readonly string[]): string[] {
+  if (prefixes.length <= listedClustersMax)
+    return prefixes.map(
+      (prefix) =>
+        `Patroni cluster ${prefix} is paused: it neither fails over nor starts PostgreSQL until you resume it`,
+    );
+  return [
+    `${prefixes.length} Patroni clusters are paused: they neither fail over nor start PostgreSQL until you resume them`,
+    `Repeat the steps with each CLUSTER: ${prefixes.join(' ')}`,
   ];
 }
 
@@ -72,7 +88,7 @@ function settingsSteps(prefixes: readonly string[]): ResumeStep[] {
     {
       text: "Patroni's configuration may be outdated. Repeat every missing change, especially to standby_cluster and synchronous_mode.",
       commands: [
-        ...patronictlCommands('show-config', prefixes),
+        ...stepCommands('show-config', prefixes),
         ...patronictlCommands(
           'edit-config',
           prefixes,
@@ -87,20 +103,20 @@ function leaderSteps(prefixes: readonly string[]): ResumeStep[] {
   return [
     {
       text: 'Wait until every database host is listed. Start Patroni on a missing host, which may have the newest rows.',
-      commands: patronictlCommands('list', prefixes),
+      commands: stepCommands('list', prefixes),
     },
     {
       text: 'If there is no leader, compare the timelines. Start only the stopped members that have the highest one.',
       commands: [
         'BIN_DIR/pg_controldata DATA_DIR | grep -i timeline   # on every host',
-        ...patronictlCommands('restart', prefixes, 'MEMBER --force'),
+        ...stepCommands('restart', prefixes, 'MEMBER --force'),
       ],
     },
     {
       text: 'If there is still no leader, choose the member with the highest LSN on that timeline.',
       commands: [
         "psql -Atc 'select case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end'   # on each, until it stops rising",
-        ...patronictlCommands('failover', prefixes, '--candidate MEMBER --force'),
+        ...stepCommands('failover', prefixes, '--candidate MEMBER --force'),
       ],
     },
   ];
@@ -123,8 +139,12 @@ function slotSteps(prefixes: readonly string[]): ResumeStep[] {
   ];
 }
 
-function patronictlCommands(command: string, prefixes: readonly string[], rest = ''): string[] {
-  return prefixes.map((prefix) => `${patronictlCommand(command, prefix)} ${rest}`.trimEnd());
+/** Each step needs a decision for each cluster, so many clusters get a placeholder instead of a loop. */
+function stepCommands(command: string, prefixes: readonly string[], options = ''): string[] {
+  if (prefixes.length <= listedClustersMax) return patronictlCommands(command, prefixes, options);
+  const namespaces = new Set(prefixes.map((prefix) => parsePatroniPrefix(prefix).namespace));
+  const [namespace] = namespaces.size === 1 ? namespaces : ['/NAMESPACE/'];
+  return [patronictlCommand(command, `${namespace}CLUSTER/`, options)];
 }
 
 function leasedKeyLines(keys: LeasedKeyComparison): string[] {
@@ -152,31 +172,59 @@ function keyList(title: string, keys: readonly string[]): string[] {
   ];
 }
 
-function patroniLines(cluster: PatroniCluster): string[] {
-  const { prefix, currentLeader, restoredLeader, mode, deletedKeys } = cluster;
-  const title = `Patroni cluster ${prefix} (leader now: ${currentLeader ?? 'unknown'}; in the restored data: ${restoredLeader ?? 'none'})`;
+/** Summarizes many clusters by their outcome, so that the warnings stay visible. */
+function patroniLines(clusters: readonly PatroniCluster[]): string[] {
+  if (clusters.length <= listedClustersMax)
+    return clusters.flatMap((cluster) => [titleOf(cluster), ...outcomeLines(cluster, [cluster])]);
+  const groups = new Map<string, [PatroniCluster, ...PatroniCluster[]]>();
+  for (const cluster of clusters) {
+    const outcome = `${cluster.mode} ${cluster.keptKeys.includes('config')}`;
+    const group = groups.get(outcome);
+    if (group === undefined) groups.set(outcome, [cluster]);
+    else group.push(cluster);
+  }
+  return [
+    `${clusters.length} Patroni clusters are affected; --dry-run -o json lists their leaders, keys and settings`,
+    ...[...groups.values()].flatMap((group) => [
+      `each of ${summarizeClusters(group.map(({ prefix }) => prefix))}`,
+      ...outcomeLines({ ...group[0], deletedKeys: [], differingSettings: [] }, group),
+    ]),
+  ];
+}
+
+function titleOf({ prefix, currentLeader, restoredLeader }: PatroniCluster): string {
+  return `Patroni cluster ${prefix} (leader now: ${currentLeader ?? 'unknown'}; in the restored data: ${restoredLeader ?? 'none'})`;
+}
+
+/** Describes `cluster`, which represents `group`. */
+function outcomeLines(cluster: PatroniCluster, group: readonly PatroniCluster[]): string[] {
+  const { mode, deletedKeys } = cluster;
   const without = deletedKeys.length === 0 ? '' : `, without these keys: ${deletedKeys.join(', ')}`;
-  const pause = patronictlCommand('pause --wait', prefix);
+  const pause = (clusters: readonly PatroniCluster[]): string[] =>
+    patronictlCommands(
+      'pause --wait',
+      clusters.map(({ prefix }) => prefix),
+    );
   switch (mode) {
     case 'pause':
       return [
-        title,
         `  will be restored paused${without}`,
         ...configLines(cluster),
         '  no replica is promoted, and a running primary takes the leader key; --exact turns this off',
-        ...(currentLeader === null
-          ? []
-          : [`  to keep the primary writable while etcd is stopped, first run: ${pause}`]),
+        ...pause(group.filter(({ currentLeader }) => currentLeader !== null)).map(
+          (command) => `  to keep the primary writable while etcd is stopped, first run: ${command}`,
+        ),
       ];
     case 'unlock':
       return [
-        title,
         `  will be restored unpaused${without}`,
-        `  warning: it has no valid config key, so the restore cannot pause it; first run: ${pause}`,
+        ...pause(group).map(
+          (command) =>
+            `  warning: it has no valid config key, so the restore cannot pause it; first run: ${command}`,
+        ),
       ];
     case 'exact':
       return [
-        title,
         '  warning: its keys are restored exactly, which can promote a replica and LOSE COMMITTED ROWS',
       ];
   }

@@ -1,7 +1,8 @@
 import { patroniPrefix } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
-import { patroniResumeNotes } from './lock-report.js';
-import { patronictlCommand, planPatroniRestore } from './patroni.js';
+import { patronictlCommand } from '../../../../cluster/patroni/plan/patronictl.js';
+import { formatLockReport, noLockChanges, patroniResumeNotes } from './lock-report.js';
+import { planPatroniRestore } from './patroni.js';
 
 const prefix = '/service/db/';
 const keys = (values: Record<string, string>) =>
@@ -123,9 +124,30 @@ it.each([
 
 it.each([
   ['/service/db/', 'patronictl resume db'],
+  ['/pg/eu/db/', 'PATRONI_NAMESPACE=/pg/eu/ patronictl resume db'],
   ['/service/15/', 'patronictl resume 15'],
   ['/service/citus/2/', 'patronictl resume --group 2 citus'],
   ['/service/a;b/', "patronictl resume 'a;b'"],
 ])('the cluster at %s is resumed with %s', (at, command) => {
   expect(patronictlCommand('resume', at)).toBe(command);
+});
+
+it('the plan and the steps for 200 clusters fit on a screen, and keep the warning about one of them', () => {
+  const prefixes = Array.from({ length: 200 }, (_, at) => `/pg/db${at}/`);
+  const current = new Map(prefixes.slice(1).map((at) => [`${at}config`, '{"ttl":30}']));
+  const { clusters } = planPatroniRestore({
+    prefixes,
+    current,
+    restored: current,
+    rolledBackBefore: [],
+    exact: false,
+  });
+  const plan = formatLockReport({ ...noLockChanges, patroni: clusters });
+  expect(plan.length).toBeLessThan(12);
+  expect(plan.join('\n')).toMatch(
+    /^200 Patroni clusters[\s\S]*warning: .*PATRONI_NAMESPACE=\/pg\/ patronictl pause --wait db0\n/,
+  );
+  const steps = patroniResumeNotes(prefixes).map(String);
+  expect(steps.length).toBeLessThan(25);
+  expect(steps).toContain('next: PATRONI_NAMESPACE=/pg/ patronictl resume CLUSTER');
 });

@@ -4,7 +4,6 @@
  * its role, and only a running primary takes the key. Keys and values are latin1 strings here.
  */
 import { formatKey, type KeyEdit, parseJsonObject } from '@etcd-agent/etcd';
-import { shellQuote } from '../../../../base/advice/shell-quote.js';
 
 /** Each of these names servers that may become the primary. The leader recreates the ones that it needs. */
 const electionKeys = ['leader', 'sync', 'failover', 'failsafe'];
@@ -107,13 +106,6 @@ function valuesToKeep(current: ReadonlyMap<string, string>): Map<string, string>
     if (value !== undefined && value !== '') kept.set(name, value);
   }
   return kept;
-}
-
-/** Returns a patronictl command for the cluster at `prefix`. With Citus, the prefix ends with a group number. */
-export function patronictlCommand(command: string, prefix: string): string {
-  const parts = prefix.split('/').filter((part) => part !== '');
-  const group = parts.length > 2 && /^\d+$/.test(parts.at(-1)!) ? ['--group', parts.pop()!] : [];
-  return ['patronictl', command, ...group, ...parts.slice(-1).map(shellQuote)].join(' ');
 }
 
 /** Appends the setting, because serializing the object again would round large numbers. The last duplicate wins. */

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Failure } from '../../../../base/failure.js';
 import type { OwnCa } from '../../../../store/topology/schema/pki-settings.js';
+import { etcdOf, patroniOf } from '../../../../testing/patroni.js';
 import type { ClientApplication } from './access.js';
 import { type AuthFacts, planAuthDisable, planAuthEnable } from './plan-auth.js';
 
@@ -94,5 +95,46 @@ it('refuses to enable authentication during a minor upgrade', () => {
   const members = [...facts().members.members, ...facts({}, '3.6.18').members.members];
   expect(refusal(facts({ members: { members, listed: [], alarms: [] } }))?.what).toContain(
     'members run etcd',
+  );
+});
+
+const withPatroni = (isPaused: boolean, more: Partial<AuthFacts> = {}) =>
+  facts({
+    patroni: {
+      search: { clusters: [patroniOf(['3.0.2'], { isPaused })], problem: null },
+      etcd: etcdOf('3.7.4'),
+    },
+    ...more,
+  });
+
+it('refuses to demote a Patroni primary, and has its pause precede its password', () => {
+  expect(refusal(withPatroni(false))?.next).toMatch(
+    /^patronictl pause --wait db\n.*set username and password.*\n.*\n.*systemctl restart patroni[\s\S]*resume --wait db$/,
+  );
+  expect(refusal(withPatroni(true))).toBeUndefined();
+});
+
+it('disabling authentication is never refused, but warns that an older Patroni must lose its password', () => {
+  expect(planAuthDisable(withPatroni(false, { access: { ...access, enabled: true } }))).toMatchObject({
+    steps: ['disable', 'confirm'],
+    patroniConflicts: [{ id: 'loginWhileDisabled' }],
+  });
+});
+
+it.each([
+  ['db', '/service/db/'],
+  ['patroni', '/service/'],
+])('the Patroni user %s is granted %s', (name, prefix) => {
+  const applications = [{ name, hasCN: false, program: 'patroni' as const }];
+  expect(refusal(withPatroni(false, { applications }))?.next).toContain(`--prefix=true ${prefix} &&`);
+});
+
+it('a certificate with a common name gets a warning about the gateway, also before its user is created', () => {
+  const applications = [{ name: 'app', hasCN: true, program: undefined }];
+  const users = [{ name: 'app', roles: ['app'] }];
+  const warning = /certificates of app .*HTTP 400.*--no-cn/;
+  expect(refusal(facts({ applications }))?.cause).toMatch(warning);
+  expect(planAuthEnable(facts({ applications, access: { ...access, users } })).warnings.join()).toMatch(
+    warning,
   );
 });

@@ -1,12 +1,19 @@
 /** Plans `auth enable` and `auth disable`. Refuses to enable authentication if a known client would lose access. */
 import { minorOf } from '@etcd-agent/etcd';
 import { grantAccessAdvice, refusalAdvice } from '../../../../base/advice/refusals.js';
-import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
+import {
+  coordinator,
+  rerunCommand,
+  rerunCommandWithoutDryRun,
+} from '../../../../base/advice/suggested-commands.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
 import { runningVersions } from '../../../../cluster/agents/plan/versions.js';
 import type { EtcdAuthState } from '../../../../cluster/auth/auth-state.js';
 import { type AuthTopology, authRisks } from '../../../../cluster/auth/plan/authentication.js';
 import type { ClusterState } from '../../../../cluster/members/plan/member-states.js';
+import { findConflictsOfChange, type PatroniConflict } from '../../../../cluster/patroni/plan/conflicts.js';
+import type { EtcdSetup, PatroniObservation } from '../../../../cluster/patroni/plan/facts.js';
+import { parsePatroniPrefix } from '../../../../cluster/patroni/plan/patronictl.js';
 import { disruptionBlockers } from '../../../rolling/plan/next-member.js';
 import { type ClientApplication, describeLockedOutClient, findLockedOutClients } from './access.js';
 
@@ -17,6 +24,8 @@ export interface AuthFacts {
   readonly topology: AuthTopology;
   /** Whether the operator still has to confirm the authentication settings, which a restore may have changed. */
   readonly unconfirmed: boolean;
+  /** Collected only if the setting is about to change. */
+  readonly patroni?: PatroniObservation;
   /** Information from the agents, collected only if authentication is about to be enabled. */
   readonly agents?: {
     readonly failure: Failure | undefined;
@@ -36,10 +45,16 @@ export type AuthStep = keyof typeof authStepDescriptions;
 export interface AuthPlan {
   readonly steps: readonly AuthStep[];
   readonly warnings: readonly string[];
+  readonly patroniConflicts?: readonly PatroniConflict[];
 }
 
-export function planAuthDisable({ access, unconfirmed }: AuthFacts): AuthPlan {
-  if (access.enabled) return { steps: ['disable', 'confirm'], warnings: [] };
+export function planAuthDisable({ access, unconfirmed, patroni }: AuthFacts): AuthPlan {
+  if (access.enabled)
+    return {
+      steps: ['disable', 'confirm'],
+      warnings: [],
+      patroniConflicts: conflictsOf(patroni, 'enabled', 'disabled'),
+    };
   return { steps: unconfirmed ? ['confirm'] : [], warnings: [] };
 }
 
@@ -67,23 +82,74 @@ export function planAuthEnable(facts: AuthFacts): AuthPlan {
       `the agents on ${withoutCertificate.join(', ')} have no client certificate and would be unable to repair members`,
       refusalAdvice.agentsNameless(),
     );
-  const warnings = risks.map(({ why }) => why);
+  const patroniConflicts = conflictsOf(facts.patroni, 'disabled', 'enabled');
+  refuseCertainConflict(patroniConflicts);
+  const warnings = [...risks.map(({ why }) => why), ...gatewayWarnings(facts.applications)];
   if (clientHosts.length > 0)
     warnings.push(
       `clients are connected from ${clientHosts.join(', ')}; access was verified only for the applications shown by "certs list"`,
     );
-  return { steps: ['addRoot', 'enable', 'confirm'], warnings };
+  return { steps: ['addRoot', 'enable', 'confirm'], warnings, patroniConflicts };
 }
 
-function requireUsers({ applications, access }: AuthFacts): void {
+function conflictsOf(
+  patroni: PatroniObservation | undefined,
+  from: EtcdSetup['authentication'],
+  to: EtcdSetup['authentication'],
+): PatroniConflict[] {
+  if (patroni === undefined) return [];
+  const { search, etcd } = patroni;
+  const change = { before: { ...etcd, authentication: from }, after: { ...etcd, authentication: to } };
+  return findConflictsOfChange(search, change);
+}
+
+/** Lists the steps of every conflict, because they would be useless after the change. */
+function refuseCertainConflict(conflicts: readonly PatroniConflict[]): void {
+  if (!conflicts.some(({ severity }) => severity === 'blocks')) return;
+  const steps = [
+    ...conflicts.flatMap(({ before }) => before),
+    rerunCommandWithoutDryRun(),
+    ...conflicts.flatMap(({ after }) => after),
+  ];
+  throw refusal(
+    'it would demote a PostgreSQL primary',
+    { next: steps.join('\n') },
+    conflicts.map(({ message }) => message),
+  );
+}
+
+/** Only the operator knows whether these applications use gRPC. */
+function gatewayWarnings(applications: readonly ClientApplication[]): string[] {
+  const names = applications
+    .filter(({ hasCN, program }) => hasCN && program === undefined)
+    .map(({ name }) => name);
+  if (names.length === 0) return [];
+  return [
+    `the certificates of ${names.join(', ')} have a common name, so etcd's JSON gateway will answer them with HTTP 400; if one belongs to a gateway client such as Patroni or APISIX, first give it a password and a certificate from: ${coordinator()} certs client NAME --no-cn`,
+  ];
+}
+
+function requireUsers({ applications, access, patroni }: AuthFacts): void {
   const locked = findLockedOutClients(applications, access);
   if (locked.length === 0) return;
+  const prefixes = patroni?.search.clusters.map(({ prefix }) => prefix);
+  const [cause] = gatewayWarnings(
+    applications.filter(({ name }) => locked.some(({ user }) => user === name)),
+  );
   throw new Failure({
     exit: 'refused',
     what: `authentication ${access.enabled ? 'locks' : 'would lock'} out applications`,
     where: locked.map(describeLockedOutClient),
-    next: `${grantAccessAdvice(locked)}\n${rerunCommand()}`,
+    ...(cause !== undefined && { cause }),
+    next: `${grantAccessAdvice(locked, (user) => keyPrefixesOf(user, prefixes))}\n${rerunCommand()}`,
   });
+}
+
+/** A user that is named after a Patroni cluster needs only that cluster's keys. Any other needs every namespace. */
+function keyPrefixesOf(user: string, prefixes: readonly string[] = []): string[] {
+  const clusters = prefixes.map(parsePatroniPrefix);
+  const own = clusters.filter(({ scope }) => scope === user).map(({ namespace }) => `${namespace}${user}/`);
+  return [...new Set(own.length > 0 ? own : clusters.map(({ namespace }) => namespace))];
 }
 
 function refusal(why: string, advice: Remedy, where: readonly string[] = []): Failure {

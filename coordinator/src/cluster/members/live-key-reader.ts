@@ -1,4 +1,4 @@
-/** Reads keys from the cluster that a restore replaces. That cluster is often broken, so a failure is only recorded. */
+/** Reads keys to review a change. The cluster may be broken, as before a restore, so a failure is only recorded. */
 import {
   agentKeyPrefix,
   EtcdError,
@@ -10,15 +10,17 @@ import {
   leaseMapKey,
   type StoredKey,
 } from '@etcd-agent/etcd';
-import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
-import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { readAdminCredentials } from '../../../store/ca/authority.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
+import type { StateDir } from '../../store/state/state-dir.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { etcdNetwork } from './etcd-network.js';
 
 const deadlineMs = 5_000;
 const responseBytesMax = 32 * 1024 ** 2;
 const concurrentReads = 16;
 
-type Client = KeyClient & LeaseReader;
+type Client = LeaseReader &
+  Pick<KeyClient, 'close'> & { read(key: Uint8Array): Promise<StoredKey | undefined> };
 
 /** Keys are latin1 strings. */
 export class LiveKeyReader {
@@ -34,7 +36,18 @@ export class LiveKeyReader {
     return new LiveKeyReader(undefined);
   }
 
-  static async open({ state, nodeAddresses }: Cluster): Promise<LiveKeyReader> {
+  /** Closing the reader closes the client. */
+  static over(client: Client): LiveKeyReader {
+    return new LiveKeyReader(client);
+  }
+
+  static async open({
+    state,
+    nodeAddresses,
+  }: {
+    readonly state: StateDir;
+    readonly nodeAddresses: readonly NodeAddress[];
+  }): Promise<LiveKeyReader> {
     const connection = { ...(await readAdminCredentials(state)), deadlineMs, responseBytesMax };
     const clients = await Promise.all(
       nodeAddresses.map(({ clientURL }) => etcdNetwork.connectKeys({ ...connection, endpoint: clientURL })),
@@ -47,7 +60,8 @@ export class LiveKeyReader {
   }
 
   /** Lists the leased keys that `select` accepts. */
-  async leased(select: (key: string) => boolean): Promise<string[]> {
+  async leased(select: (key: string) => boolean, msMax = Infinity): Promise<string[]> {
+    const endMs = performance.now() + msMax;
     const keys: string[] = [];
     await this.attempt(async (client) => {
       let leases = 0;
@@ -61,6 +75,7 @@ export class LiveKeyReader {
         if (bytes > leasedKeyBytesMax) this.problem = 'the list of leased keys is too long';
         if (Math.max(leases, keys.length) > leasedKeysMax)
           this.problem = `the cluster has more than ${leasedKeysMax} leases or leased keys`;
+        if (performance.now() > endMs) this.problem = `listing the leases takes more than ${msMax / 1_000} s`;
         if (this.problem !== undefined) return;
       }
     });

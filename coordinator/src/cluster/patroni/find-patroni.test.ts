@@ -1,0 +1,24 @@
+import { EtcdError, leasedKeysMax } from '@etcd-agent/etcd';
+import { expect, test, vi } from 'vitest';
+import { LiveKeyReader } from '../members/live-key-reader.js';
+import { findPatroniClusters } from './find-patroni.js';
+
+test('the search stops at the limit of leases, reads no other key, and says that it is incomplete', async () => {
+  let leases = 0;
+  const read = vi.fn();
+  async function* listLeases() {
+    for (;;) yield { id: String(leases++), keys: [Buffer.from(`/locks/${leases}`)] };
+  }
+  const search = await findPatroniClusters(LiveKeyReader.over({ listLeases, read, close() {} }));
+  expect(search).toEqual({ clusters: [], problem: expect.stringContaining('more than 10000 leases') });
+  expect(leases).toBe(leasedKeysMax + 1);
+  expect(read).not.toHaveBeenCalled();
+});
+
+test('a denied request is not an absence of Patroni', async () => {
+  const listLeases = () => {
+    throw new EtcdError('permissionDenied', 'https://etcd', 'permission denied');
+  };
+  const search = await findPatroniClusters(LiveKeyReader.over({ listLeases, read: vi.fn(), close() {} }));
+  expect(search.problem).toContain('permission denied');
+});

@@ -1,0 +1,136 @@
+/** The expected conflicts are those that Patroni's own etcd client shows against these etcd releases. */
+import { expect, test } from 'vitest';
+import { etcdOf, patroniOf } from '../../../testing/patroni.js';
+import { findConflictsOfChange, findPatroniConflicts } from './conflicts.js';
+import type { EtcdSetup, RunningPatroni } from './facts.js';
+
+const enabled = { authentication: 'enabled' } as const;
+const anonymous = { ...enabled, gatewayHasIdentity: false };
+const conflicts = (clusters: RunningPatroni[], before: EtcdSetup, after = before, sendsSigterm = false) =>
+  findPatroniConflicts({ clusters, problem: null }, { before, after, sendsSigterm });
+const summary = (...args: Parameters<typeof conflicts>) =>
+  conflicts(...args).map(({ id, severity }) => `${id} ${severity}`);
+
+test.each([
+  ['3.0.2', '3.6.18', 'renewalWithoutLogin blocks'],
+  ['3.3.8', '3.5.37', 'renewalWithoutLogin blocks'],
+  ['4.0.7', '3.4.43', 'renewalWithoutLogin blocks'],
+  ['4.1.0', '3.7.5', 'renewalWithoutLogin blocks'],
+  ['3.3.9', '3.6.18', 'missingCredentials warning'],
+  ['4.0.8', '3.6.18', 'missingCredentials warning'],
+  ['4.1.1', '3.6.18', 'missingCredentials warning'],
+  ['5.0.0', '3.6.18', 'missingCredentials warning'],
+  ['3.0.2', '3.5.27', 'missingCredentials warning'],
+  ['3.0.2', '3.4.23', 'missingCredentials warning'],
+])('enabling authentication with Patroni %s on etcd %s: %s', (patroni, etcd, expected) => {
+  expect(summary([patroniOf([patroni])], etcdOf(etcd), etcdOf(etcd, enabled))).toEqual([expected]);
+});
+
+test('a pause lifts the refusal, but the steps still restart and resume Patroni', () => {
+  const paused = patroniOf(['3.0.2'], { isPaused: true });
+  expect(conflicts([paused], etcdOf('3.6.18'), etcdOf('3.6.18', enabled))).toMatchObject([
+    {
+      severity: 'warning',
+      before: [expect.stringContaining('set username and password')],
+      after: [
+        expect.stringContaining('systemctl restart patroni'),
+        'sleep 30',
+        expect.any(String),
+        'patronictl resume --wait db',
+      ],
+    },
+  ]);
+});
+
+test.each<[string, EtcdSetup, EtcdSetup]>([
+  ['an upgrade', etcdOf('3.5.16', anonymous), etcdOf('3.5.37', anonymous)],
+  ['a topology change', etcdOf('3.5.37', enabled), etcdOf('3.5.37', anonymous)],
+  ['enabling authentication', etcdOf('3.5.37', { gatewayHasIdentity: false }), etcdOf('3.5.37', anonymous)],
+  ['no change', etcdOf('3.5.37', anonymous), etcdOf('3.5.37', anonymous)],
+])(
+  'a member list that needs a login is a warning after %s, which names only the older members',
+  (_, before, after) => {
+    expect(conflicts([patroniOf(['4.1.6', '3.0.2'])], before, after)).toContainEqual(
+      expect.objectContaining({
+        id: 'memberListWithoutLogin',
+        severity: 'warning',
+        message: expect.stringContaining('/service/db/ (pg1 3.0.2):'),
+      }),
+    );
+  },
+);
+
+test.each<[string, string, EtcdSetup, string[]]>([
+  ['our defaults', '3.0.2', etcdOf('3.6.18', enabled), []],
+  ['no users', '3.0.2', etcdOf('3.6.18'), []],
+  [
+    'users without authentication',
+    '3.0.2',
+    etcdOf('3.6.18', { authentication: 'disabled' }),
+    ['loginWhileDisabled warning'],
+  ],
+  ['the same on an official 3.5', '3.0.2', etcdOf('3.5.37', { authentication: 'disabled' }), []],
+  [
+    'the same on a packaged 3.5',
+    '3.0.2',
+    etcdOf('3.5.16', { authentication: 'disabled', mayBePackaged: true }),
+    ['loginWhileDisabled warning'],
+  ],
+  ['a member list for root only', '4.1.6', etcdOf('3.6.9', enabled), ['memberListForRootOnly warning']],
+  ['an unknown version', 'devel', etcdOf('3.6.18', anonymous), ['memberListWithoutLogin warning']],
+  [
+    'unknown authentication',
+    '4.1.6',
+    etcdOf('3.6.18', { authentication: 'unknown' }),
+    ['unreadable warning'],
+  ],
+])('a running cluster with %s and Patroni %s', (_, patroni, etcd, expected) => {
+  expect(summary([patroniOf([patroni])], etcd)).toEqual(expected);
+});
+
+test('an upgrade to 3.6 warns about a password, even if etcd has no users', () => {
+  expect(summary([patroniOf(['4.1.0'])], etcdOf('3.5.37'), etcdOf('3.6.18'))).toEqual([
+    'loginWhileDisabled warning',
+  ]);
+});
+
+test('SIGTERM endangers only an unpaused Patroni on etcd before 3.5.18', () => {
+  const stop = (version: string, isPaused: boolean) =>
+    summary([patroniOf(['4.1.6'], { isPaused })], etcdOf(version), etcdOf(version), true);
+  expect([stop('3.4.23', false), stop('3.4.23', true), stop('3.5.18', false)]).toEqual([
+    ['abortedRenewal warning'],
+    [],
+    [],
+  ]);
+});
+
+test('the advised timeouts outlast an election', () => {
+  const slow = etcdOf('3.6.18', { electionTimeoutMs: 5_000 });
+  expect(conflicts([patroniOf(['4.1.6'])], slow)).toMatchObject([
+    { severity: 'note', before: ['patronictl edit-config db --force --set ttl=50 --set retry_timeout=20'] },
+  ]);
+  expect(conflicts([patroniOf(['4.1.6'], { ttlSeconds: 50, retryTimeoutSeconds: 20 })], slow)).toEqual([]);
+});
+
+test('a change shows only the notes that it causes', () => {
+  const search = { clusters: [patroniOf(['4.1.6'], { hasFailsafeMode: false })], problem: null };
+  const change = { before: etcdOf('3.6.18'), after: etcdOf('3.6.18', { electionTimeoutMs: 5_000 }) };
+  expect(findConflictsOfChange(search, change).map(({ id }) => id)).toEqual(['shortTimeouts']);
+});
+
+test('without Patroni there is no conflict, and unreadable keys only warn', () => {
+  const change = { before: etcdOf('3.6.18'), after: etcdOf('3.6.18', anonymous) };
+  expect(findPatroniConflicts({ clusters: [], problem: null }, change)).toEqual([]);
+  expect(findPatroniConflicts({ clusters: [], problem: 'etcd timed out' }, change)).toMatchObject([
+    { severity: 'warning', message: expect.stringContaining('etcd timed out') },
+  ]);
+});
+
+test('200 clusters get a short message, and one loop that names them all', () => {
+  const clusters = Array.from({ length: 200 }, (_, at) => patroniOf(['3.0.2'], { prefix: `/pg/db${at}/` }));
+  const [conflict] = conflicts(clusters, etcdOf('3.6.18'), etcdOf('3.6.18', enabled));
+  expect(conflict!.message).toContain('and 197 more clusters');
+  expect(conflict!.before[0]).toMatch(
+    /^for scope in db0 .* db199; do PATRONI_NAMESPACE=\/pg\/ patronictl pause --wait "\$scope"; done$/,
+  );
+});

@@ -1,0 +1,59 @@
+/** The facts from which conflicts between Patroni and etcd are derived. */
+import type { EtcdVersion } from '@etcd-agent/etcd';
+import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
+import type { Topology } from '../../../store/topology/read.js';
+
+export interface PatroniMember {
+  readonly name: string;
+  readonly version: string | null;
+}
+
+/** A Patroni cluster with at least one running member. */
+export interface RunningPatroni {
+  /** The printable prefix of its keys, such as `/service/db/`. */
+  readonly prefix: string;
+  readonly members: readonly PatroniMember[];
+  readonly ttlSeconds: number;
+  readonly loopWaitSeconds: number;
+  readonly retryTimeoutSeconds: number;
+  readonly isPaused: boolean;
+  readonly hasFailsafeMode: boolean;
+}
+
+export interface PatroniSearch {
+  readonly clusters: readonly RunningPatroni[];
+  /** Why `clusters` may be incomplete. */
+  readonly problem: string | null;
+}
+
+/** The properties of an etcd cluster that affect Patroni. */
+export interface EtcdSetup {
+  readonly versions: readonly EtcdVersion[];
+  /** False if etcd is known not to come from a distribution's package. */
+  readonly mayBePackaged: boolean;
+  /** `unused` means that it is disabled, and that etcd has no user for an application. */
+  readonly authentication: 'enabled' | 'disabled' | 'unused' | 'unknown';
+  /** Whether the JSON gateway runs a request without a login as the server certificate's common name. */
+  readonly gatewayHasIdentity: boolean;
+  readonly electionTimeoutMs: number | undefined;
+}
+
+export interface PatroniObservation {
+  readonly search: PatroniSearch;
+  readonly etcd: EtcdSetup;
+}
+
+export function etcdSetupOf(
+  topology: Topology,
+  { versions, authentication }: Pick<EtcdSetup, 'versions' | 'authentication'>,
+): EtcdSetup {
+  const { install, clientCertificates, electionTimeout } = topology.etcd;
+  const servesHttp = nodeAddressesOf(topology).some(({ plaintextURLs }) => plaintextURLs !== undefined);
+  return {
+    versions,
+    mayBePackaged: install === undefined || install.from === 'package',
+    authentication,
+    gatewayHasIdentity: clientCertificates === undefined && !servesHttp,
+    electionTimeoutMs: electionTimeout,
+  };
+}

@@ -1,0 +1,191 @@
+/** The known conflicts between Patroni and etcd. docs/guides/patroni.md lists them too. */
+import {
+  abortsRequestsOnShutdown,
+  isAtLeast,
+  memberListAccess,
+  minorOf,
+  parseEtcdVersion,
+} from '@etcd-agent/etcd';
+import type { EtcdSetup, PatroniMember, RunningPatroni } from './facts.js';
+import { patronictlCommands, summarizeClusters } from './patronictl.js';
+
+/** Without a change, `before` and `after` are equal. */
+export interface EtcdChange {
+  readonly before: EtcdSetup;
+  readonly after: EtcdSetup;
+  /** Whether members are stopped with SIGTERM, as in an adoption or the restart of a single member. */
+  readonly sendsSigterm?: boolean;
+}
+
+export interface KnownConflict {
+  /** A `certain` conflict demotes a primary that is not paused. A `note` is advice on Patroni's settings. */
+  readonly severity: 'certain' | 'warning' | 'note';
+  readonly source: string;
+  /** Set if the conflict affects only the members that are older than {@link fixedReleases}. */
+  readonly isFixedInPatroni?: true;
+  applies(change: EtcdChange, cluster: RunningPatroni): boolean;
+  readonly text: string;
+  /** The steps to take first. */
+  before(clusters: readonly RunningPatroni[], etcd: EtcdSetup): string[];
+  /** The steps that follow the change. */
+  after?(clusters: readonly RunningPatroni[]): string[];
+}
+
+/** These releases log in before they list members or renew a lease, and parse the errors of etcd 3.6. */
+const fixedReleases = '3.3.9, 4.0.8 or 4.1.1';
+
+export function isFixedPatroni({ version }: PatroniMember): boolean {
+  const parsed = parseEtcdVersion(version ?? '');
+  if (parsed === undefined) return false;
+  if (parsed.major < 4) return isAtLeast(parsed, '3.3.9');
+  return isAtLeast(parsed, minorOf(parsed) === '4.0' ? '4.0.8' : '4.1.1');
+}
+
+const setCredentials = "set username and password in Patroni's etcd3 section";
+
+export const knownConflicts = {
+  renewalWithoutLogin: {
+    severity: 'certain',
+    source: 'https://github.com/patroni/patroni/pull/3580',
+    isFixedInPatroni: true,
+    applies: (change) => enablesAuthentication(change) && requiresLogin(change.after),
+    text: `Patroni before ${fixedReleases} logs in only after a restart, and until then demotes its primary unless it is paused`,
+    before: (clusters) => [...pause(clusters), onHosts(clusters, setCredentials)],
+    after: (clusters) => [
+      onHosts(
+        clusters,
+        'systemctl restart patroni   # without delay: its health checks fail until then, but PostgreSQL keeps running',
+      ),
+      ...resume(clusters),
+    ],
+  },
+  missingCredentials: {
+    severity: 'warning',
+    source: 'https://github.com/patroni/patroni/issues/2686',
+    applies: (change, { members }) =>
+      enablesAuthentication(change) && (!requiresLogin(change.after) || members.every(isFixedPatroni)),
+    text: 'Patroni demotes its primary unless it is paused or has the password of a user that may write its keys, which cannot be checked from here',
+    before: (clusters) => [
+      ...pause(clusters),
+      onHosts(clusters, `${setCredentials}, then: systemctl reload patroni`),
+    ],
+    after: (clusters) => resume(clusters),
+  },
+  memberListWithoutLogin: {
+    severity: 'warning',
+    source: 'https://github.com/patroni/patroni/issues/3573',
+    isFixedInPatroni: true,
+    applies: ({ after }) =>
+      after.authentication === 'enabled' && requiresLogin(after) && !after.gatewayHasIdentity,
+    text: `Patroni before ${fixedReleases} cannot list etcd's members without use_proxies, so it cannot start again and may demote its primary when a member restarts`,
+    before: (clusters) => [
+      ...pause(clusters),
+      onHosts(
+        clusters,
+        'upgrade Patroni or set use_proxies: true in its etcd3 section, then: systemctl restart patroni',
+      ),
+      ...patronictlCommands('resume --wait', prefixesOf(clusters)),
+    ],
+  },
+  memberListForRootOnly: {
+    severity: 'warning',
+    source: 'https://github.com/etcd-io/etcd/pull/21538',
+    applies: ({ after }) =>
+      after.authentication === 'enabled' && after.versions.some((each) => memberListAccess(each) === 'root'),
+    text: 'this etcd release lists its members only to the root role, so Patroni cannot start again without that role or use_proxies',
+    before: () => ['use a later patch release of etcd'],
+  },
+  loginWhileDisabled: {
+    severity: 'warning',
+    source: 'https://github.com/patroni/patroni/issues/3525',
+    isFixedInPatroni: true,
+    // Without users, Patroni rarely has a password. That is worth a warning only when the conflict is new.
+    applies: ({ before, after }) =>
+      hasNewErrorFormat(after) &&
+      (after.authentication === 'disabled' ||
+        (after.authentication === 'unused' && !hasNewErrorFormat(before))),
+    text: `with a password but without authentication, Patroni before ${fixedReleases} cannot start again on etcd 3.6 or later, or on Debian's 3.5`,
+    before: () => [],
+    after: (clusters) => [
+      onHosts(
+        clusters,
+        "remove any username and password from Patroni's etcd3 section; no restart is needed",
+      ),
+    ],
+  },
+  abortedRenewal: {
+    severity: 'warning',
+    source: 'docs/dev/services.md#stopping-etcd',
+    applies: ({ before, sendsSigterm = false }, { isPaused }) =>
+      sendsSigterm && !isPaused && before.versions.some(abortsRequestsOnShutdown),
+    text: 'etcd before 3.5.18 aborts requests when it is restarted, and Patroni demotes its primary if that hits a lease renewal',
+    before: (clusters) => pause(clusters),
+    after: (clusters) => patronictlCommands('resume --wait', prefixesOf(clusters)),
+  },
+  shortTimeouts: {
+    severity: 'note',
+    source: 'https://patroni.readthedocs.io/en/latest/dynamic_configuration.html',
+    // A follower starts an election after one to two timeouts. Patroni limits its retries to half of the TTL.
+    applies: ({ after: { electionTimeoutMs = 0 } }, { retryTimeoutSeconds, ttlSeconds }) =>
+      1_000 * Math.min(retryTimeoutSeconds, ttlSeconds / 2) <= 2 * electionTimeoutMs,
+    text: "Patroni's retry_timeout or ttl is too short for an etcd election, which can take twice the election timeout, so the loss of etcd's leader can demote the primary",
+    before(clusters, { electionTimeoutMs = 0 }) {
+      // This also covers one split vote.
+      const retry = Math.ceil((4 * electionTimeoutMs) / 1_000);
+      const ttl = Math.max(
+        ...clusters.map((each) => Math.max(each.ttlSeconds, each.loopWaitSeconds + 2 * retry)),
+      );
+      return editConfig(clusters, `--set ttl=${ttl} --set retry_timeout=${retry}`);
+    },
+  },
+  noFailsafeMode: {
+    severity: 'note',
+    source: 'https://patroni.readthedocs.io/en/latest/dcs_failsafe_mode.html',
+    applies: (_, { hasFailsafeMode }) => !hasFailsafeMode,
+    text: 'without failsafe_mode, which needs Patroni 3.0 or later, an etcd outage demotes the primary',
+    before: (clusters) => editConfig(clusters, '--set failsafe_mode=true'),
+  },
+} as const satisfies Record<string, KnownConflict>;
+
+function enablesAuthentication({ before, after }: EtcdChange): boolean {
+  return after.authentication === 'enabled' && before.authentication !== 'enabled';
+}
+
+/** The releases that require a login for the member list also require it for a lease renewal. */
+function requiresLogin({ versions }: EtcdSetup): boolean {
+  return versions.some((version) => memberListAccess(version) !== 'anyone');
+}
+
+/** Debian builds etcd 3.5 with the JSON gateway of 3.6. */
+function hasNewErrorFormat({ versions, mayBePackaged }: EtcdSetup): boolean {
+  return versions.some((version) => isAtLeast(version, mayBePackaged ? '3.5.0' : '3.6.0'));
+}
+
+function onHosts(clusters: readonly RunningPatroni[], task: string): string {
+  return `on every host of ${summarizeClusters(prefixesOf(clusters))}: ${task}`;
+}
+
+function pause(clusters: readonly RunningPatroni[]): string[] {
+  return patronictlCommands('pause --wait', prefixesOf(clusters.filter(({ isPaused }) => !isPaused)));
+}
+
+/** A member that cannot log in stays listed until its lease expires. */
+function resume(clusters: readonly RunningPatroni[]): string[] {
+  const prefixes = prefixesOf(clusters);
+  const ttl = Math.max(...clusters.map(({ ttlSeconds }) => ttlSeconds));
+  return [
+    `sleep ${ttl}`,
+    ...patronictlCommands('list', prefixes).map(
+      (command) => `${command}   # continue only if it shows every member and a leader`,
+    ),
+    ...patronictlCommands('resume --wait', prefixes),
+  ];
+}
+
+function editConfig(clusters: readonly RunningPatroni[], settings: string): string[] {
+  return patronictlCommands('edit-config', prefixesOf(clusters), `--force ${settings}`);
+}
+
+function prefixesOf(clusters: readonly RunningPatroni[]): string[] {
+  return clusters.map(({ prefix }) => prefix);
+}

@@ -1,0 +1,54 @@
+/** Builds patronictl commands from the prefix of a cluster's keys. */
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+
+/** Output describes more clusters than this in a summary. */
+export const listedClustersMax = 3;
+
+const defaultNamespace = '/service/';
+
+/** With Citus, the prefix ends with a group number. */
+export function parsePatroniPrefix(prefix: string): { namespace: string; scope: string; group?: string } {
+  const parts = prefix.split('/').filter((part) => part !== '');
+  const group = parts.length > 2 && /^\d+$/.test(parts.at(-1)!) ? parts.pop() : undefined;
+  const scope = parts.pop() ?? '';
+  const namespace = `/${parts.map((part) => `${part}/`).join('')}`;
+  return { namespace, scope, ...(group !== undefined && { group }) };
+}
+
+/** `options` follow the cluster's name. */
+export function patronictlCommand(command: string, prefix: string, options = ''): string {
+  return commandLine(command, prefix, shellQuote(parsePatroniPrefix(prefix).scope), options);
+}
+
+/** Returns one command for each cluster or, if there are many, one loop for each namespace. */
+export function patronictlCommands(command: string, prefixes: readonly string[], options = ''): string[] {
+  if (prefixes.length <= listedClustersMax)
+    return prefixes.map((prefix) => patronictlCommand(command, prefix, options));
+  const scopes = new Map<string, string[]>();
+  for (const prefix of prefixes) {
+    const body = commandLine(command, prefix, '"$scope"', options);
+    scopes.set(body, [...(scopes.get(body) ?? []), shellQuote(parsePatroniPrefix(prefix).scope)]);
+  }
+  return [...scopes].map(([body, names]) => `for scope in ${names.join(' ')}; do ${body}; done`);
+}
+
+/** patronictl has no option for the namespace, and its configuration file may belong to another cluster. */
+function commandLine(command: string, prefix: string, scope: string, options: string): string {
+  const { namespace, group } = parsePatroniPrefix(prefix);
+  return [
+    ...(namespace === defaultNamespace ? [] : [`PATRONI_NAMESPACE=${shellQuote(namespace)}`]),
+    `patronictl ${command}`,
+    ...(group === undefined ? [] : [`--group ${group}`]),
+    scope,
+    options,
+  ]
+    .join(' ')
+    .trimEnd();
+}
+
+/** Joins the first few items, and counts the others. */
+export function summarizeClusters(items: readonly string[], separator = ', '): string {
+  const omitted = items.length - listedClustersMax;
+  const listed = items.slice(0, listedClustersMax).join(separator);
+  return omitted > 0 ? `${listed}${separator}and ${omitted} more clusters` : listed;
+}

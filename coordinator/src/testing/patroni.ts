@@ -1,0 +1,36 @@
+/** The facts about Patroni clusters and their etcd, for testing the known conflicts. */
+import { parseEtcdVersion } from '@etcd-agent/etcd';
+import type { EtcdSetup, RunningPatroni } from '../cluster/patroni/plan/facts.js';
+
+/** A cluster with Patroni's default timeouts and `failsafe_mode`, and with one member for each version. */
+export function patroniOf(
+  versions: readonly string[],
+  changes: Partial<RunningPatroni> = {},
+): RunningPatroni {
+  return {
+    prefix: '/service/db/',
+    members: versions.map((version, at) => ({ name: `pg${at}`, version })),
+    ttlSeconds: 30,
+    loopWaitSeconds: 10,
+    retryTimeoutSeconds: 10,
+    isPaused: false,
+    hasFailsafeMode: true,
+    ...changes,
+  };
+}
+
+/** A cluster with the settings of `coordinator template`. */
+export function etcdOf(version: string, changes: Partial<EtcdSetup> = {}): EtcdSetup {
+  return {
+    versions: [parseEtcdVersion(version)!],
+    mayBePackaged: false,
+    authentication: 'unused',
+    gatewayHasIdentity: true,
+    electionTimeoutMs: 2_500,
+    ...changes,
+  };
+}
+
+export function patroniRegistration(version: string): string {
+  return JSON.stringify({ conn_url: 'postgres://pg/postgres', api_url: 'http://pg/patroni', version });
+}

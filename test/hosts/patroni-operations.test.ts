@@ -1,0 +1,254 @@
+/**
+ * Follows docs/guides/patroni.md with Debian 12's Patroni (db1) and the newest release (db2) on one etcd cluster. Then it
+ * runs each command that changes the cluster as its output says, while both databases take writes. The tests run in order.
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { needs } from '../tools/needs.js';
+import { uninstallEtcdAndTools } from './lab/etcd-packages.js';
+import type { LabHost } from './lab/host.js';
+import { hostSuite } from './lab/host-suite.js';
+import { commandMsMax, type Lab } from './lab/lab.js';
+import { newestPatroni } from './lab/layers.js';
+import { checkoutDir, fiveHostNames } from './lab/paths.js';
+import { PatroniHosts } from './lab/patroni-hosts.js';
+import { type LabMirror, startLabMirror } from './lab/release-mirror.js';
+import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
+
+const blocksOf = (page: string) =>
+  [...readFileSync(join(checkoutDir, page), 'utf8').matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map(
+    ([, text]) => text!,
+  );
+const [installCoordinator, createCluster] = blocksOf('docs/tutorials/production.md');
+const [issueCertificate, startPatroni, addUser] = blocksOf('docs/guides/patroni.md');
+
+if (needs('etcd 3.6.18', 'etcd 3.7.5'))
+  await hostSuite(uninstallEtcdAndTools, defineTests, {
+    release: 'bookworm',
+    names: fiveHostNames,
+    equip: (name) => ({
+      layers: name === 'etcd2' || name === 'etcd4' ? ['patroni', 'newestPatroni'] : ['patroni'],
+      checkout: 'no',
+    }),
+  });
+
+function defineTests(lab: Lab): void {
+  const [operator, etcd1, etcd2, etcd3, etcd4] = lab.hosts as [LabHost, LabHost, LabHost, LabHost, LabHost];
+  const db1 = new PatroniHosts('db1', etcd1, etcd3, operator);
+  const db2 = new PatroniHosts('db2', etcd2, etcd4, operator);
+  const databases = [db1, db2];
+  const converge = 'apply -f cluster.yaml --converge --yes';
+  let mirror: LabMirror;
+
+  async function shell(line: string, exitCode = 0): Promise<string> {
+    const { code, stdout, stderr } = await operator.runWith(
+      { timeoutMs: commandMsMax },
+      'bash',
+      '-c',
+      `cd /root; ${line} 2>&1`,
+    );
+    expect(code, `${line}\n${stdout}${stderr}`).toBe(exitCode);
+    return stdout;
+  }
+  const coordinator = (args: string, exitCode = 0) => shell(`coordinator ${args}`, exitCode);
+  const editTopology = (script: string) => operator.must('sed', '-i', script, '/root/cluster.yaml');
+  const expectUndisturbed = () => Promise.all(databases.map((each) => each.expectUndisturbed()));
+  /** etcdctl would prompt for the password. */
+  const withPasswords = (text: string) => text.replace(/user add (\w+)/g, 'user add $1:secret-$1');
+  const linesAfter = (output: string, title: RegExp) =>
+    output
+      .split(title)[1]!
+      .split('\n')
+      .map((line) => line.trim())
+      .filter((line) => line !== '');
+  const patroniFindings = async () => {
+    const { findings } = JSON.parse(await shell('{ coordinator check -o json 2>/dev/null; }'));
+    return (findings as { check: string; result: string; message: string; next?: string }[]).filter(
+      ({ check }) => check === 'patroni',
+    );
+  };
+
+  /** Runs one printed step where it says. A step in prose must be one that this function knows. */
+  async function follow(step: string): Promise<void> {
+    const named = databases.filter(({ scope }) => step.includes(scope));
+    if (/^(coordinator|sleep) /.test(step)) return void (await shell(step.replace(/ +#.*/, '')));
+    expect(named, step).not.toEqual([]);
+    for (const database of named) {
+      if (step.startsWith('patronictl')) {
+        const output = await database.shell(step);
+        if (step.startsWith('patronictl list'))
+          for (const word of ['Leader', ...database.hosts.map(({ name }) => name)])
+            expect(output).toContain(word);
+        continue;
+      }
+      expect(step).toMatch(
+        /^on every host of .*(set username|remove any username|set use_proxies|systemctl)/,
+      );
+      if (step.includes('set username'))
+        await database.editConfig(
+          `s/# username/username/; s/# password: .../password: secret-${database.scope}/`,
+        );
+      if (step.includes('remove any username')) await database.editConfig('/^  username:/d; /^  password:/d');
+      if (step.includes('set use_proxies')) await database.editConfig('s/^etcd3:/&\\n  use_proxies: true/');
+      const command = /systemctl \w+ patroni/.exec(step)?.[0];
+      if (command !== undefined) for (const host of database.hosts) await host.sh(command);
+    }
+  }
+
+  beforeAll(async () => {
+    mirror = await startLabMirror(lab.hosts, ['3.6.18', '3.7.5']);
+    mirror.trustOn(operator);
+    await prepareOperatorHost(lab, operator);
+  });
+  afterAll(() => mirror?.stop());
+
+  test('the guide leads from three addresses to a leader and a replica', async () => {
+    await replayShellBlock(operator, mirror.adapt(`${installCoordinator}${createCluster}`));
+    for (const database of databases) {
+      const adapt = (block: string) => block.replaceAll('db1', database.scope);
+      const addresses = database.hosts.map(({ address }) => address);
+      await replayShellBlock(
+        operator,
+        adapt(issueCertificate!).replace('10.0.0.2 10.0.0.4', addresses.join(' ')),
+      );
+      for (const host of database.hosts) {
+        const network = host.address.replace(/\d+$/, '0');
+        await replayShellBlock(
+          host,
+          adapt(startPatroni!).replace('10.0.0.2', host.address).replace('10.0.0.0', network),
+        );
+        await database.waitForLog(host, /INFO: no action/);
+      }
+      expect(await database.shell('patronictl list')).toMatch(/Leader[\s\S]*Replica/);
+      await database.startWrites();
+    }
+    expect(await db1.shell('patroni --version')).toContain('3.0.2');
+    expect(await db2.shell('patroni --version')).toContain(newestPatroni);
+    expect(await patroniFindings()).toMatchObject([{ result: 'ok' }]);
+  });
+
+  test('check notes a missing failsafe_mode, without which the other tests run', async () => {
+    for (const each of databases)
+      await each.shell('patronictl edit-config --force --set failsafe_mode=false');
+    expect(await patroniFindings()).toMatchObject([
+      { result: 'warn', message: expect.stringMatching(/db1.*etcd1 3\.0\.2.*db2.*without failsafe_mode/) },
+    ]);
+    await expectUndisturbed();
+  });
+
+  test('a restart and a new setting do not disturb PostgreSQL', async () => {
+    expect(await coordinator('restart --yes')).not.toMatch(/Patroni/);
+    await expectUndisturbed();
+    await editTopology('s/^etcd:$/&\\n  snapshotCount: 5000/');
+    expect(await coordinator(converge)).not.toMatch(/Patroni/);
+    await expectUndisturbed();
+  });
+
+  test('adding, replacing and removing a member do not disturb PostgreSQL', async () => {
+    await editTopology(`s/^nodes:$/&\\n  - { name: spare, address: ${etcd3.address} }/`);
+    await coordinator(`${converge} --package etcd-agent_*.deb`);
+    await expectUndisturbed();
+    await coordinator('member replace etcd1 --yes');
+    await expectUndisturbed();
+    await editTopology('/name: spare/d');
+    await coordinator(`${converge} --remove spare --confirm etcd-cluster`);
+    await expectUndisturbed();
+  });
+
+  test('a defragmentation and a renewal do not disturb PostgreSQL', async () => {
+    await coordinator('defrag --yes');
+    await coordinator('certs renew');
+    await expectUndisturbed();
+  });
+
+  test('a CA rotation does not disturb PostgreSQL, which gets its new files with a reload', async () => {
+    const output = await coordinator('certs rotate-ca --yes');
+    await expectUndisturbed();
+    for (const { scope, hosts } of databases) {
+      expect(output).toContain(`coordinator certs client ${scope}`);
+      expect(output).toMatch(/\/etc\/patroni\/etcd on every host[\s\S]*systemctl reload patroni/);
+      await coordinator(`certs client ${scope}`);
+      for (const host of hosts) {
+        await shell(`scp -r ${scope} ${host.address}:`);
+        await host.sh(
+          `install -o postgres -m 600 -t /etc/patroni/etcd /root/${scope}/*.pem; systemctl reload patroni`,
+        );
+      }
+    }
+    expect(await coordinator('certs rotate-ca --finish --yes')).toContain('restart --pending');
+    await coordinator('restart --pending --yes');
+    await expectUndisturbed();
+  });
+
+  test('auth enable is refused until the older Patroni is paused, and its steps do not disturb PostgreSQL', async () => {
+    await replayShellBlock(operator, withPasswords(addUser!));
+    const grants = linesAfter(await coordinator('auth enable --yes', 6), /next:/).slice(0, -1);
+    expect(grants.join('\n')).toContain('--prefix=true /service/db2/');
+    await replayShellBlock(operator, withPasswords(grants.join('\n')));
+
+    const refusal = await coordinator('auth enable --yes', 6);
+    expect(refusal).toContain('/service/db1/ (etcd1 3.0.2, etcd3 3.0.2)');
+    for (const step of linesAfter(refusal, /next:/)) await follow(step);
+    expect(await coordinator('auth status')).toContain('authentication is enabled');
+    await expectUndisturbed();
+  });
+
+  test('with authentication, an upgrade does not disturb PostgreSQL', async () => {
+    await editTopology('s/version: 3.6.18/version: 3.7.5/');
+    expect(await coordinator(converge)).not.toMatch(/Patroni/);
+    await expectUndisturbed();
+  });
+
+  test('apply warns that the older Patroni could not start without certificate identities, and its steps prevent that', async () => {
+    await editTopology('s/^etcd:$/&\\n  clientCertificates: require/');
+    const plan = await coordinator(`${converge} --dry-run`);
+    expect(plan).toMatch(/warning: Patroni cluster \/service\/db1\/ \([^)]*\): .*cannot start again/);
+    const steps = /before this change:\n((?: {4}.*\n)+)/.exec(plan)![1]!.trim().split(/\n +/);
+    for (const step of steps) await follow(step);
+    await coordinator(converge);
+    await db1.replica.sh('systemctl restart patroni');
+    await expectUndisturbed();
+  });
+
+  test('after the steps of auth disable, the older Patroni can start again', async () => {
+    const output = await coordinator('auth disable --yes');
+    const steps = output.match(/(?<=^next: ).*/gm) ?? [];
+    expect(steps).toHaveLength(1);
+    await expectUndisturbed();
+    await follow(steps[0]!);
+    await db1.replica.sh('systemctl restart patroni');
+    await expectUndisturbed();
+  });
+
+  test("check's advice enables failsafe_mode", async () => {
+    const failsafe = async () =>
+      (await patroniFindings()).find(({ message }) => message.includes('failsafe_mode'));
+    for (const step of (await failsafe())!.next!.split('\n')) await follow(step);
+    expect(await failsafe()).toBeUndefined();
+  });
+
+  test.each(databases)(
+    "if the host of $scope's primary loses power, the replica takes over and status names the host",
+    async (database) => {
+      const { primary, replica } = database;
+      const committed = database.committedIds();
+      await database.waitForRows(replica, committed);
+      await primary.powerCut();
+      await database.waitForLog(replica, /promoted self to leader/);
+      const before = database.committedIds().length;
+      await expect.poll(() => database.committedIds().length, { timeout: 60_000 }).toBeGreaterThan(before);
+      await database.waitForRows(replica, committed);
+      await primary.boot();
+      await expect
+        .poll(() => operator.run('coordinator', 'status').then(({ code, stdout }) => `${code} ${stdout}`), {
+          timeout: 120_000,
+          interval: 3_000,
+        })
+        .toMatch(/^0 [\s\S]*recentOutage/);
+      const events = await coordinator('events --since 5m');
+      expect(events).toMatch(new RegExp(`outage.*${primary.name}.*reboot`));
+      process.stderr.write(await coordinator('status'));
+    },
+  );
+}
