@@ -1,3 +1,5 @@
+import fs from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import * as platform from '@etcd-agent/platform';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { scanDatabase } from './scan-database.js';
@@ -16,4 +18,18 @@ test.each([
   const spy = vi.spyOn(platform, 'withFileReader').mockImplementation((_, use) => use(readAt));
   onTestFinished(() => spy.mockRestore());
   expect(await scanDatabase(import.meta.filename)).toMatchObject({ kind });
+});
+
+test.each([
+  ['EMFILE', true],
+  ['ENOENT', false],
+])('if reading the file locks fails with %s, the scan is skipped: %s', async (code, isSkipped) => {
+  const spy = vi.spyOn(fs, 'readFile').mockRejectedValue(Object.assign(new Error(code), { code }));
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+  const verdict = await scanDatabase(import.meta.filename);
+  expect(verdict.kind === 'unknown' && verdict.reason === code).toBe(isSkipped);
 });

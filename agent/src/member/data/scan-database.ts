@@ -87,7 +87,11 @@ export async function lockHolderPid({
   const major = (dev >> 8n) & 0xfffn;
   const minor = (dev & 0xffn) | ((dev >> 12n) & 0xfff00n);
   const device = [major, minor].map((part) => part.toString(16).padStart(2, '0')).join(':');
-  const locks = await readFile('/proc/locks', 'latin1').catch(() => '');
+  const locks = await readFile('/proc/locks', 'latin1').catch((error: NodeJS.ErrnoException) => {
+    // macOS has no such file, and a sandbox can deny it. Any other failure could hide a running etcd.
+    if (['ENOENT', 'EACCES', 'EPERM'].includes(error.code ?? '')) return '';
+    throw error;
+  });
   const pid = new RegExp(`WRITE +(\\S+) +${device}:${ino} `).exec(locks)?.[1];
   return pid === undefined ? undefined : Number(pid);
 }

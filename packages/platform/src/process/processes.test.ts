@@ -1,7 +1,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import fs from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import fc from 'fast-check';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { eventually, temporaryDirectory } from '../testing/scratch.js';
 import {
   isSameProcess,
@@ -79,4 +81,17 @@ test('a process is found by its directory or a parent, but not by a directory wi
   expect(await processesWithArgument(`${parent}/trial-live`)).toMatchObject([{ pid: child.pid }]);
   expect(await processesWithArgument(parent)).toMatchObject([{ pid: child.pid }]);
   expect(await processesWithArgument(`${parent}/trial`)).toEqual([]);
+});
+
+test('without free file descriptors, a process is neither reported as gone nor signalled', async () => {
+  const identity = await identityOf(sleeper().pid);
+  const error = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
+  const spy = vi.spyOn(fs, 'readFile').mockRejectedValue(error);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+  expect(await isSameProcess(identity)).toBe(true);
+  await expect(signalProcess(identity, 'SIGKILL')).rejects.toThrow('cannot identify process');
 });

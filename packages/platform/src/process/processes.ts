@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
+import { errnoOf } from '../files/file-error.js';
 import { bootSessionId, processStartSeconds } from './processes-macos.js';
 
 const isMacos = process.platform === 'darwin';
@@ -36,13 +37,24 @@ export async function processIdentity(pid: number): Promise<ProcessLookup> {
     : { kind: 'running', identity: { pid, startTicks, bootId } };
 }
 
-/** True if the process is still running and its PID has not been reused. */
+/**
+ * True if the process is still running and its PID has not been reused. Also true if that cannot be checked for lack of
+ * file descriptors or memory, because callers take over the lock or the data of a process that is gone.
+ */
 export async function isSameProcess(identity: ProcessIdentity): Promise<boolean> {
-  const found = await processIdentity(identity.pid);
-  return (
-    found.kind === 'running' &&
-    found.identity.startTicks === identity.startTicks &&
-    found.identity.bootId === identity.bootId
+  return (await compareProcess(identity)) !== 'gone';
+}
+
+async function compareProcess({
+  pid,
+  startTicks,
+  bootId,
+}: ProcessIdentity): Promise<'same' | 'gone' | 'unknown'> {
+  if (bootId !== (await currentBootId())) return 'gone';
+  if (isMacos) return (await processStartSeconds(pid)) === startTicks ? 'same' : 'gone';
+  return readFile(`/proc/${pid}/stat`, 'utf8').then(
+    (text) => (parseProcessStat(text)?.startTicks === startTicks ? 'same' : 'gone'),
+    (error: unknown) => (['EMFILE', 'ENFILE', 'ENOMEM'].includes(errnoOf(error)) ? 'unknown' : 'gone'),
   );
 }
 
@@ -66,9 +78,10 @@ export async function signalProcess(
   identity: ProcessIdentity,
   name: NodeJS.Signals,
 ): Promise<'sent' | 'gone'> {
-  if (!(await isSameProcess(identity))) {
-    return 'gone';
-  }
+  const found = await compareProcess(identity);
+  if (found === 'gone') return 'gone';
+  if (found === 'unknown')
+    throw new Error(`cannot identify process ${identity.pid}: out of file descriptors or memory`);
   try {
     process.kill(identity.pid, name);
     return 'sent';
