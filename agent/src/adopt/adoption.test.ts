@@ -187,3 +187,15 @@ test('finishing is repeatable, moves a returned manifest to the backup and rules
   ]);
   await expect(undo()).rejects.toThrow('already finished');
 });
+
+test('the retries of a rollback continue after the journal was unreadable', async () => {
+  const { fake, take, serves, retries, adoption } = await node();
+  serves.mockImplementation(async () => {
+    renameSync(fake.dataDir, fake.path('unmounted'));
+    throw new Error('etcd exited');
+  });
+  await expect(take()).rejects.toThrow('retrying');
+  adoption.recover = () => Promise.reject(new Error('EIO'));
+  retries.pop()!();
+  await expect.poll(() => retries).toHaveLength(1);
+});

@@ -174,7 +174,11 @@ export class Adoption {
     this.host.clock
       .sleep(retryMs, this.closing.signal)
       .then(() => this.recover())
-      .catch(() => {});
+      .catch((error: unknown) => {
+        if (this.closing.signal.aborted) return;
+        this.host.log.error({ err: error }, 'cannot read the takeover journal; retrying');
+        this.recoverLater();
+      });
   }
 
   private async refuseIfManaged(): Promise<void> {

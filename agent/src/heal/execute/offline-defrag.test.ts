@@ -276,3 +276,13 @@ it('a shutdown does not wait for the member to catch up, and leaves it marked fo
   await expect(defragment()).rejects.toThrow('shutting down');
   expect([node.service, disk.isStaged]).toEqual(['active', true]);
 });
+
+it('an interrupted defragmentation is found once the data directory is readable again', async () => {
+  disk.isStaged = true;
+  const { database } = node.host;
+  const { service } = stoppedState({ kind: 'inactive', stoppedCleanly: true });
+  node.host.database = { ...database, isStaged: () => Promise.reject(new Error('EIO')) };
+  await observe({ service });
+  node.host.database = database;
+  expect((await observe({ service })).service.stoppedCleanly).toBe(false);
+});

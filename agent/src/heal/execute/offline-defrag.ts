@@ -160,8 +160,12 @@ export class OfflineDefrag {
 
   private async findInterrupted(dataDir: string): Promise<boolean> {
     const { database } = this.host;
-    // An unreadable data directory must not fail the observation, which reports it.
-    const isStaged = await database.isStaged(dataDir).catch(() => false);
+    // An unreadable data directory must not fail the observation, which reports it. The next one checks again.
+    const isStaged = await database.isStaged(dataDir).catch((error: unknown) => {
+      this.host.log.debug({ err: error }, 'cannot check for an interrupted defragmentation');
+      this.needsStart = undefined;
+      return false;
+    });
     // etcd may need the disk space of a partial copy.
     if (isStaged) await this.discardCopy(dataDir);
     return isStaged;
