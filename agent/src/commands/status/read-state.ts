@@ -1,6 +1,7 @@
 /** Reads the agent's state files one by one, so that a damaged file does not hide the others. */
 import { FileError, linuxFiles } from '@etcd-agent/platform';
 import type { DataDirView, JoinToken, MemberSpec } from '@etcd-agent/protocol';
+import { certificateViews } from '../../certificates/node-keys.js';
 import { type AgentConfig, agentPaths } from '../../host/config.js';
 import { runningAgent } from '../../host/state/agent-lock.js';
 import { HealStore } from '../../host/state/heal-store.js';
@@ -47,6 +48,11 @@ export async function readState(config: AgentConfig): Promise<StoredState> {
   for (const error of await checkStateFiles({ files: linuxFiles, paths })) errors.set(error.path, error);
   const effective = await orUndefined(effectiveSpec({ store, heal }));
   const retirement = await orUndefined(store.retirement());
+  // The report omits all certificates if one is unreadable, which would hide an expiry.
+  if (retirement === undefined)
+    await certificateViews({ files: linuxFiles, paths, store }).catch((error: unknown) => {
+      if (error instanceof FileError) errors.set(error.path, error);
+    });
   const owner = retirement === undefined ? effective : retiredMember(retirement);
   return {
     agentPid: holder?.pid,
