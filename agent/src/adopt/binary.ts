@@ -6,6 +6,7 @@ import { dirname, isAbsolute, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import {
   chownAndSyncTree,
+  fallBackTo,
   minimalEnvironment,
   sha256OfFile,
   withSymlinkSafeTarget,
@@ -26,14 +27,16 @@ type Previous = Pick<RunningEtcd, 'program' | 'launcher'>;
 
 /** Returns the path that a unit runs. A static pod's binary is inside its image. */
 export async function previousBinary(
-  { files }: AgentHost,
+  { files, log }: AgentHost,
   { program, launcher }: Previous,
 ): Promise<string | undefined> {
   if (launcher.kind === 'staticPod') return undefined;
   const candidates = isAbsolute(program)
     ? [program]
     : minimalEnvironment.PATH!.split(':').map((each) => join(each, program));
-  for (const path of candidates) if (await files.exists(path).catch(() => false)) return path;
+  for (const path of candidates)
+    if (await files.exists(path).catch(fallBackTo(false, log, 'cannot check for the previous etcd binary')))
+      return path;
   return undefined;
 }
 

@@ -1,4 +1,4 @@
-export { ignoreErrors } from './errors/ignore-errors.js';
+export { fallBackTo, ignoreErrors } from './errors/ignore-errors.js';
 export { allocatePage, collectGarbage, trackGarbageBytes } from './files/buffers.js';
 export { FileError, missingAsUndefined, oldestPendingPath } from './files/file-error.js';
 export type { FileOwner, FileStatus, Files, WriteOptions } from './files/files.js';

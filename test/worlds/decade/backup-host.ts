@@ -66,7 +66,7 @@ export class BackupHost {
       paths: { stateDir: '/state', keysDir: '/state/keys', snapshotsDir: '/snapshots' },
       clock: this.clock,
       files: this.disk.files,
-      log: { info: () => {}, warn: note, error: note },
+      log: { debug: () => {}, info: () => {}, warn: note, error: note },
       store: { spec },
       heal: { read: async () => ({ history: this.repairs }), journal: async () => undefined },
     } as unknown as AgentHost;

@@ -1,5 +1,6 @@
 /** Finds out whether a client wrote the values that have a zeroed block, and raises `zeroedValue` until that is known. */
 import { formatZeroedKey, type ZeroedRecord, zeroedRecordId, zeroedWarnings } from '@etcd-agent/etcd';
+import { fallBackTo } from '@etcd-agent/platform';
 import { defaultSnapshotMaxAgeMs, historyIdOf, type MemberSpec } from '@etcd-agent/protocol';
 import type { Healer } from '../../heal/healer.js';
 import type { AgentHost } from '../../host/agent-host.js';
@@ -135,7 +136,9 @@ export class ZeroedValueWatch {
       first.state === 'damaged'
         ? 'it is damaged, because an earlier snapshot has another value at that revision'
         : 'neither the log nor another member confirms it';
-    const stored = await (await this.snapshots.store()).list().catch(() => []);
+    const stored = await (await this.snapshots.store())
+      .list()
+      .catch(fallBackTo([], this.host.log, 'cannot list the snapshots'));
     const [kept] = lastTakenBy(stored, [first.cleanAt]);
     const more = values.length === 1 ? '' : ` (and ${values.length - 1} more)`;
     conditions.raise('zeroedValue', `the value at revision ${first.revision}${more}: ${finding}`, {

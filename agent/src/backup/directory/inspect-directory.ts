@@ -4,6 +4,7 @@ import {
   type DirectoryProbe,
   DirectoryUnavailableError,
   FileError,
+  fallBackTo,
   ignoreErrors,
   isWithinDirectory,
   shellWord,
@@ -13,7 +14,7 @@ import * as z from 'zod';
 import type { AgentHost } from '../../host/agent-host.js';
 import { StateFile } from '../../host/state/state-file.js';
 
-type Host = Pick<AgentHost, 'files' | 'paths'>;
+type Host = Pick<AgentHost, 'files' | 'log' | 'paths'>;
 
 const mountSchema = z.object({ directory: z.string(), mountPoint: z.string() });
 const remountRemedy =
@@ -40,7 +41,9 @@ export async function inspectDirectory(
     );
   const { mountPoint } = found;
 
-  const fstab = await host.files.readText('/etc/fstab').catch(() => '');
+  const fstab = await host.files
+    .readText('/etc/fstab')
+    .catch(fallBackTo('', host.log, 'cannot read /etc/fstab'));
   const listed = unmountedInFstab(fstab, found.path, mountPoint);
   if (listed !== undefined) throw unmounted(directory, listed, 'remove it from /etc/fstab');
 

@@ -111,3 +111,16 @@ test('etcd keeps running if its data cannot be moved', async () => {
   await expect(quarantine()).rejects.toMatchObject({ kind: 'refused' });
   expect(node.isRunning).toBe(true);
 });
+
+test('a log with a hole has no reported end if the search for the hole fails', async () => {
+  const { node, movedTo } = setUp();
+  writeWal(movedTo, previousIds, ['a', 'b'.repeat(2_000), 'c', 'd']);
+  createFile(join(movedTo, walFile), readFileSync(join(movedTo, walFile)).fill(0, 512, 1_024));
+  const { list } = node.files;
+  // The first two reads find the IDs and the tail.
+  let reads = 0;
+  node.files.list = (path) =>
+    path === join(movedTo, 'member', 'wal') && ++reads > 2 ? Promise.reject(new Error('EIO')) : list(path);
+  expect((await observeOperation(node.host, 'one')).quarantine!.log).toBeUndefined();
+  expect(reads).toBe(3);
+});

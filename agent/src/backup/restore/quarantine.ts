@@ -2,6 +2,8 @@
  * Moves this node's etcd data aside during a cluster-wide operation, such as a restore. The destination path is derived
  * from the operation ID, so a retry can find the data without any saved state.
  */
+
+import { fallBackTo } from '@etcd-agent/platform';
 import { type ClusterOperation, Fault, type MemberSpec, type OperationView } from '@etcd-agent/protocol';
 import { readWalEndPosition, walTail } from '../../heal/observe/local/local-facts.js';
 import type { AgentHost } from '../../host/agent-host.js';
@@ -137,13 +139,17 @@ export async function observeOperation(host: AgentHost, operation: string): Prom
 }
 
 async function logPositionIn(
-  host: Pick<AgentHost, 'files'>,
+  host: Pick<AgentHost, 'files' | 'log'>,
   path: string,
 ): Promise<Pick<NonNullable<OperationView['quarantine']>, 'log'>> {
   // The position is optional, and no damage to the quarantined WAL may block a restore.
-  const tail = await walTail(host, path).catch(() => undefined);
+  const unreadable = fallBackTo(undefined, host.log, `cannot read the WAL in ${path}`);
+  const tail = await walTail(host, path).catch(unreadable);
   if (tail?.kind !== 'position') return {};
-  // A WAL with a hole ends later than it appears to.
-  if (tail.torn && (await readWalEndPosition(host, path).catch(() => undefined))?.hasHole) return {};
+  // A WAL with a hole ends later than it appears to, and a failed read cannot rule out a hole.
+  if (tail.torn) {
+    const end = await readWalEndPosition(host, path).catch(unreadable);
+    if (end === undefined || end.hasHole) return {};
+  }
   return { log: { term: tail.lastTerm, index: tail.lastIndex } };
 }

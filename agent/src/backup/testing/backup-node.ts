@@ -69,7 +69,7 @@ export class BackupNode {
     files: this.files,
     clock: { now: () => new Date(this.nowMs), monotonicMs: () => this.nowMs, sleep: async () => {} },
     chance: { uuid: randomUUID },
-    log: { info() {}, warn() {}, error() {} },
+    log: { debug() {}, info() {}, warn() {}, error() {} },
     machine: { bootId: async () => 'boot', fileSystemOf: async () => ({ id: 'disk', mountPoint: '/' }) },
     database: { check: async () => this.verdict },
     installedEtcd: async () => this.tool.etcd.version.text,

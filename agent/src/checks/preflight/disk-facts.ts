@@ -1,6 +1,6 @@
 /** Checks that a proposed data or WAL directory is accessible, and measures its free space and fsync latency. */
 import { isWalSegment } from '@etcd-agent/etcd';
-import { firstForbiddenDirectory, unmountedInFstab } from '@etcd-agent/platform';
+import { fallBackTo, firstForbiddenDirectory, unmountedInFstab } from '@etcd-agent/platform';
 import type { AgentMethods, PreflightFacts, RpcParams, RpcResult } from '@etcd-agent/protocol';
 import { type AgentHost, etcdAccount } from '../../host/agent-host.js';
 import { explainInaccessible } from '../../host/inaccessible-path.js';
@@ -52,7 +52,11 @@ export async function walFacts(
   if (status.kind !== 'missing' && status.kind !== 'directory')
     return { kind: 'foreign', why: `${walDir} is not an accessible directory` };
   const { mountPoint } = await machine.fileSystemOf(walDir);
-  const expected = unmountedInFstab(await files.readText('/etc/fstab').catch(() => ''), walDir, mountPoint);
+  const expected = unmountedInFstab(
+    await files.readText('/etc/fstab').catch(fallBackTo('', host.log, 'cannot read /etc/fstab')),
+    walDir,
+    mountPoint,
+  );
   if (expected !== undefined && (await machine.fileSystemOf(expected)).mountPoint === mountPoint)
     return {
       kind: 'unmounted',

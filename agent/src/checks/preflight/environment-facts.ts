@@ -4,10 +4,14 @@
  * - variables that are set in an operator's drop-in (`systemctl edit etcd`) but overridden by etcd.conf
  */
 import { parseEnvFile, parseUnit, requiredConfVariables } from '@etcd-agent/etcd';
-import { conflictingVariables, type LoadedUnitConfig, proxyVariablesIn } from '@etcd-agent/platform';
+import {
+  conflictingVariables,
+  fallBackTo,
+  type LoadedUnitConfig,
+  proxyVariablesIn,
+} from '@etcd-agent/platform';
 import type { PreflightFacts } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
-import { readOptionalText } from '../../host/read-optional-text.js';
 import { confHeader } from '../../member/config/etcd-files.js';
 
 type EnvironmentFacts = NonNullable<PreflightFacts['environment']>;
@@ -17,20 +21,20 @@ type EnvironmentFacts = NonNullable<PreflightFacts['environment']>;
  * agent's own environment, which includes the variables that systemd passes to every service.
  */
 export async function environmentFacts(
-  { files, paths }: Pick<AgentHost, 'files' | 'paths'>,
+  { files, paths, log }: Pick<AgentHost, 'files' | 'paths' | 'log'>,
   unit: LoadedUnitConfig | undefined,
   environment: Readonly<Record<string, string | undefined>>,
 ): Promise<EnvironmentFacts> {
   const dropIns = unit?.kind === 'loaded' ? unit.dropInPaths.filter((path) => !isManaged(path)) : [];
-  const conf = (await readOptionalText(files, paths.etcdConf).catch(() => undefined)) ?? '';
+  const read = (path: string) => files.readText(path).catch(fallBackTo('', log, `cannot read ${path}`));
+  const conf = await read(paths.etcdConf);
   const decided = new Set([
     ...conflictingVariables,
     ...(conf.startsWith(confHeader) ? parseEnvFile(conf).values.keys() : requiredConfVariables),
   ]);
   const overridden = await Promise.all(
     dropIns.map(async (file) => {
-      const text = (await readOptionalText(files, file).catch(() => undefined)) ?? '';
-      const found = parseUnit(text);
+      const found = parseUnit(await read(file));
       const proxies = proxyVariablesIn(found.environment);
       return [
         ...Object.keys(found.environment).filter((name) => decided.has(name) || proxies.includes(name)),

@@ -3,7 +3,7 @@
  * because that instance has its own ports and data. The member does not have to be running.
  */
 import { allocatedBytes, parseEnvFile } from '@etcd-agent/etcd';
-import { acceptsConnections, probeListen, readStartupConfig } from '@etcd-agent/platform';
+import { acceptsConnections, fallBackTo, probeListen, readStartupConfig } from '@etcd-agent/platform';
 import type { EndpointAddress, HostCheckResult, PortState, RehearsedSettings } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { readOptionalText } from '../../host/read-optional-text.js';
@@ -63,7 +63,7 @@ export async function checkHost(
   const database = databasePath(settings.dataDir);
   const databaseBytes = await allocatedBytes((offset, length) =>
     host.files.readRange(database, offset, length),
-  ).catch(() => null);
+  ).catch(fallBackTo(null, host.log, 'cannot read the database size'));
   return { problems, awaitsProbe, databaseBytes };
 }
 

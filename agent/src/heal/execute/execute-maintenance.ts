@@ -13,6 +13,7 @@ import {
   onlineDefragRisks,
   timeoutMsForSize,
 } from '@etcd-agent/etcd';
+import { fallBackTo } from '@etcd-agent/platform';
 import { type DecisionEvidence, formatBytes, formatDuration, formatStepMessage } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { OnlineDefragPermit } from '../../host/plan/data-use.js';
@@ -66,7 +67,7 @@ export async function compact(context: HealStepContext, revision: string): Promi
       for (const { own: peer } of unreachableAgentScopes(scope))
         await withClient(host, connectionTo(context, peer.node), (client) =>
           client.compact(revision, defragMsMax(peer)),
-        ).catch(() => {});
+        ).catch(fallBackTo(undefined, host.log, 'cannot compact a member', EtcdError));
       failed = false;
       return [text, { revision }];
     } finally {

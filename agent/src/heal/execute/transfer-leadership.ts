@@ -1,6 +1,7 @@
 /** Moves leadership away from the slow local member. It takes no cluster lock, because that would be a slow write. */
 import { EtcdError, quorum } from '@etcd-agent/etcd';
-import { observeUntil } from '@etcd-agent/platform';
+import { fallBackTo, observeUntil } from '@etcd-agent/platform';
+import { LinkError } from '@etcd-agent/protocol';
 import { observeTimeoutMs } from '../observe/cluster/etcd-clients.js';
 import { voterCount } from '../plan/latency/move-slow-leader.js';
 import type { HealStep } from '../plan/step.js';
@@ -26,7 +27,9 @@ async function claim({ host, spec, identity, observed, transfers }: HealStepCont
   const peers = spec.agents.filter(({ name }) => observed.latency.peers.some(({ node }) => node === name));
   const responses = await Promise.all(
     peers.map((peer) =>
-      host.peers.claimTransfer(peer, identity, term, observeTimeoutMs).catch(() => undefined),
+      host.peers
+        .claimTransfer(peer, identity, term, observeTimeoutMs)
+        .catch(fallBackTo(undefined, host.log, 'cannot claim the transfer on a peer', LinkError)),
     ),
   );
   const claims = responses.filter((response) => response !== undefined);

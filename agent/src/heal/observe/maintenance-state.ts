@@ -4,7 +4,7 @@
  */
 
 import { effectiveQuota, parseEnvFile } from '@etcd-agent/etcd';
-import { readStartupConfig } from '@etcd-agent/platform';
+import { fallBackTo, readStartupConfig } from '@etcd-agent/platform';
 import { type MemberSpec, type PeerView, timers } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { OnlineDefragPermit } from '../../host/plan/data-use.js';
@@ -177,7 +177,11 @@ export class MaintenanceState {
   private async followInherited(dataDir: string, isOver: boolean): Promise<void> {
     const { files, paths } = this.host;
     if (this.inheritedUntilMs === undefined) {
-      const forMs = Number(await readOptionalText(files, paths.defragmenting).catch(() => undefined));
+      const forMs = Number(
+        await readOptionalText(files, paths.defragmenting).catch(
+          fallBackTo(undefined, this.host.log, 'cannot read the defragmentation marker'),
+        ),
+      );
       this.inheritedUntilMs = forMs > 0 ? this.nowMs + forMs : 0;
     }
     if (this.inheritedUntilMs === 0 || (!isOver && this.nowMs < this.inheritedUntilMs)) return;

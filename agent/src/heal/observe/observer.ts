@@ -4,7 +4,7 @@
  */
 
 import { type QuorumProgress, trackQuorum } from '@etcd-agent/etcd';
-import type { ServiceExit } from '@etcd-agent/platform';
+import { fallBackTo, type ServiceExit } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { StoredIdentity } from '../../host/state/store.js';
@@ -285,12 +285,16 @@ export class Observer {
     const isBehind = checks.disk.kind === 'checked' && checks.disk.behind;
     const diskChange =
       isHidden || isBehind || checks.database?.kind === 'damaged'
-        ? await findDiskChange(this.host, dataDir, memory.fileSystem, isHidden).catch(() => undefined)
+        ? await findDiskChange(this.host, dataDir, memory.fileSystem, isHidden).catch(
+            fallBackTo(undefined, this.host.log, 'cannot check for a changed disk'),
+          )
         : undefined;
     this.service.noteResponse(own, service);
     const version = observation.endpoints.find(({ node }) => node === spec.node)?.status?.version;
     if (own.kind === 'answers' && own.clusterId === spec.cluster.clusterId && version !== undefined)
-      await this.version.note(version, spec).catch(() => {});
+      await this.version
+        .note(version, spec)
+        .catch(fallBackTo(undefined, this.host.log, 'cannot record the etcd version'));
     // A restore can finish without this node. Its member is then listed, but has neither data nor a first start to come.
     const isRestored = (spec.cluster.previous ?? []).length > 0;
     const isListed =

@@ -1,4 +1,4 @@
-import type { Files } from '@etcd-agent/platform';
+import { type Files, silentLogger } from '@etcd-agent/platform';
 import { expect, it } from 'vitest';
 import type { ObservedState } from '../plan/observed-state.js';
 import { journal, observed } from '../plan/testdata/observed-states.js';
@@ -7,7 +7,10 @@ import { RepairProgress } from './repair-progress.js';
 
 it('a join is not stalled while the member receives data, applies entries or is busy', async () => {
   let bytes = 0;
-  const progress = new RepairProgress({ files: { usedBytes: async () => bytes } as unknown as Files });
+  const progress = new RepairProgress({
+    log: silentLogger,
+    files: { usedBytes: async () => bytes } as unknown as Files,
+  });
   const stalledAt = (atMs: number, change: Partial<ObservedState> = {}) =>
     progress.stalledMs(observed({ journal: journal({ joining: true }), ...change }), 'data', atMs);
   expect([await stalledAt(10), await stalledAt(20)]).toEqual([0, 10]);

@@ -1,6 +1,7 @@
 /** Measures how long the current repair has gone without progress. */
 
 import { join } from 'node:path';
+import { fallBackTo } from '@etcd-agent/platform';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { ObservedState } from '../plan/observed-state.js';
 import { busyEtcdText } from './local/busy-etcd-detector.js';
@@ -8,7 +9,7 @@ import { busyEtcdText } from './local/busy-etcd-detector.js';
 export class RepairProgress {
   private last = { mark: '', atMs: 0 };
 
-  constructor(private readonly host: Pick<AgentHost, 'files'>) {}
+  constructor(private readonly host: Pick<AgentHost, 'files' | 'log'>) {}
 
   async stalledMs(
     { journal, own, data }: Pick<ObservedState, 'journal' | 'own' | 'data'>,
@@ -19,7 +20,9 @@ export class RepairProgress {
     if (data.busy === busyEtcdText) this.restart(nowMs);
     // While etcd is receiving a snapshot, the only sign of progress is that the data directory grows.
     const bytes = journal.joining
-      ? await this.host.files.usedBytes(join(dataDir, 'member')).catch(() => 0)
+      ? await this.host.files
+          .usedBytes(join(dataDir, 'member'))
+          .catch(fallBackTo(0, this.host.log, 'cannot measure the data directory'))
       : 0;
     const applied = own.kind === 'answers' ? own.appliedIndex : '';
     const mark = `${journal.stage} ${journal.newId ?? ''} ${applied} ${bytes}`;

@@ -5,6 +5,8 @@
  * The claim is kept in the runtime directory, which is not on the slow disk. The file holds no time: a restarted agent
  * that finds it starts the interval again, so the wall clock is never involved.
  */
+
+import { fallBackTo } from '@etcd-agent/platform';
 import type { LeaderTransferClaim, MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { readOptionalText } from '../../host/read-optional-text.js';
@@ -19,7 +21,7 @@ export class TransferHistory {
   private last: { readonly term: string | undefined; readonly atMs: number } | undefined;
   private failed: { readonly term: string; readonly count: number; readonly atMs: number } | undefined;
 
-  constructor(private readonly host: Pick<AgentHost, 'files' | 'paths' | 'clock'>) {
+  constructor(private readonly host: Pick<AgentHost, 'files' | 'paths' | 'clock' | 'log'>) {
     this.last = { term: undefined, atMs: this.nowMs };
   }
 
@@ -78,7 +80,9 @@ export class TransferHistory {
   private async load(): Promise<void> {
     const { last, host } = this;
     if (last === undefined || last.term !== undefined) return;
-    const text = await readOptionalText(host.files, host.paths.transferClaim).catch(() => undefined);
+    const text = await readOptionalText(host.files, host.paths.transferClaim).catch(
+      fallBackTo(undefined, host.log, 'cannot read the transfer claim'),
+    );
     const term = text?.match(/^\d{1,19}/)?.[0];
     if (this.last === last) this.last = term === undefined ? undefined : { term, atMs: last.atMs };
   }

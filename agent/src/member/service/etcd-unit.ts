@@ -1,6 +1,6 @@
 /** Describes how to run etcd on this host, independently of the service manager. */
 import { dirname } from 'node:path';
-import { type EtcdUnit, recordStartupConfig } from '@etcd-agent/platform';
+import { type EtcdUnit, fallBackTo, recordStartupConfig } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { bootPermitFile } from '../../host/state/boot-permit.js';
@@ -11,7 +11,9 @@ import { etcdWalSetting, walParentDirOf } from '../data/wal-links.js';
 export async function etcdUnit(host: AgentHost, spec: MemberSpec): Promise<EtcdUnit> {
   const { config, paths } = host;
   // Until the WAL has been moved to a new `walDir`, etcd also needs the old location.
-  const home = await walParentDirOf(host.files, spec.etcd.dataDir).catch(() => undefined);
+  const home = await walParentDirOf(host.files, spec.etcd.dataDir).catch(
+    fallBackTo(undefined, host.log, 'cannot read the WAL link'),
+  );
   const walDisks = [...new Set([spec.etcd.walDir, home && dirname(home)])].filter(
     (each) => each !== undefined,
   );

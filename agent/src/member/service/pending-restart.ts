@@ -3,7 +3,7 @@
  * the next restart.
  */
 import { parseEnvFile } from '@etcd-agent/etcd';
-import { nextStartupConfig, readStartupConfig } from '@etcd-agent/platform';
+import { fallBackTo, nextStartupConfig, readStartupConfig } from '@etcd-agent/platform';
 import type { MemberSpec, NodeObservation } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { firstStartKeys } from '../config/etcd-files.js';
@@ -20,12 +20,16 @@ export async function pendingRestart(
 ): Promise<NodeObservation['pendingRestart']> {
   const running = await readStartupConfig(host.files, host.paths.startedWith);
   if (running === undefined) return undefined;
-  const next = await nextStartupConfig(host.files, await etcdUnit(host, spec)).catch(() => undefined);
+  const next = await nextStartupConfig(host.files, await etcdUnit(host, spec)).catch(
+    fallBackTo(undefined, host.log, 'cannot read the next startup configuration'),
+  );
   if (next === undefined) return undefined;
   const binaryChanged = running.program !== next.program;
   // A deleted binary has no version, but `installedEtcd` would return its last one.
   const etcd = binaryChanged && next.program !== '' ? await host.installedEtcd() : undefined;
-  const moves = await isWalMisplaced(host.files, spec.etcd).catch(() => false);
+  const moves = await isWalMisplaced(host.files, spec.etcd).catch(
+    fallBackTo(false, host.log, 'cannot check the WAL location'),
+  );
   return {
     settings: [
       ...new Set([...changedSettings(running.settings, next.settings), ...(moves ? ['ETCD_WAL_DIR'] : [])]),

@@ -2,6 +2,8 @@
  * Reports what the running agent is doing: as the status line for systemd, and as a file in the run directory for
  * `etcd-agent status`. The file is written only when its content changes, so an idle agent writes nothing.
  */
+
+import { fallBackTo } from '@etcd-agent/platform';
 import {
   certificateUse,
   degradesCluster,
@@ -113,7 +115,9 @@ export class ActivityReport {
     const isConfigured = this.loops.healer.lastAssessment() !== undefined;
     if (nowMs - this.certificatesAtMs >= certificatesMs || this.expired().length > 0) {
       this.certificatesAtMs = nowMs;
-      this.certificates = await certificateViews(host).catch(() => this.certificates);
+      this.certificates = await certificateViews(host).catch(
+        fallBackTo(this.certificates, host.log, 'cannot read the certificates'),
+      );
     }
     this.retirement = await host.store.retirement();
     this.isSpecLost = !isConfigured && (await hasLostSpec(host));

@@ -12,7 +12,7 @@ const startMsMin = 5_000;
 
 /** Call this with each assessment of the healing loop. It never rejects. */
 export async function checkDatabaseLock(
-  { services }: Pick<AgentHost, 'services'>,
+  { services, log }: Pick<AgentHost, 'services' | 'log'>,
   conditions: ActiveConditions,
   { spec, observed: { service, own } }: HealAssessment,
 ): Promise<void> {
@@ -25,7 +25,8 @@ export async function checkDatabaseLock(
     const { pid } = summarizeService(await services.observeCached());
     if (holder === undefined || pid === undefined || holder === pid) conditions.clear('databaseLocked');
     else conditions.raise('databaseLocked', `process ${holder} has locked ${path}`, { pid: holder });
-  } catch {
+  } catch (error) {
+    log.debug({ err: error }, 'cannot check the database lock');
     // Other conditions report a missing database or service.
     conditions.clear('databaseLocked');
   }

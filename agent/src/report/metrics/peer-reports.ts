@@ -2,6 +2,8 @@
  * Asks the other agents for their time and their revoked serial numbers, so that a node that missed a revocation still
  * enforces it. Polling starts with the first scrape and then runs at a fixed rate, however often the agent is scraped.
  */
+
+import { LinkError } from '@etcd-agent/protocol';
 import type { AgentHost, AgentSpecEntry } from '../../host/agent-host.js';
 import type { StoredIdentity } from '../../host/state/store.js';
 
@@ -23,7 +25,7 @@ export class PeerReports {
   private readonly closing = new AbortController();
 
   constructor(
-    private readonly host: Pick<AgentHost, 'clock' | 'peers'> & {
+    private readonly host: Pick<AgentHost, 'clock' | 'peers' | 'log'> & {
       readonly store: Pick<AgentHost['store'], 'spec'>;
     },
     private readonly identity: () => StoredIdentity | undefined,
@@ -87,7 +89,9 @@ export class PeerReports {
         revoked: new Set(revoked),
         offsetMs: roundTripMs <= roundTripMsMax ? offsetMs : previous?.offsetMs,
       };
-    } catch {
+    } catch (error) {
+      if (!(error instanceof LinkError))
+        this.host.log.debug({ err: error }, 'cannot read the report of a peer');
       // Revocations stay in force while the peer is unreachable.
       return previous && { revoked: previous.revoked, offsetMs: undefined };
     }

@@ -5,7 +5,7 @@
  */
 import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
-import type { Files } from '@etcd-agent/platform';
+import { type Files, fallBackTo } from '@etcd-agent/platform';
 import type { AgentHost } from '../../host/agent-host.js';
 import { fileChangeTag } from '../../host/cached-files.js';
 import { Mutex } from '../../host/mutex.js';
@@ -69,7 +69,11 @@ export class ManagedFiles {
     const managed = new ManagedFiles(host, unitPaths, record, await record.load());
     for (const path of managed.written.keys()) if (!managed.locks.has(path)) managed.written.delete(path);
     for (const path of unitPaths.dropIns)
-      if ((await host.files.readText(path).catch(() => '')).includes(uninstallNote))
+      if (
+        (await host.files.readText(path).catch(fallBackTo('', host.log, 'cannot read a drop-in'))).includes(
+          uninstallNote,
+        )
+      )
         managed.written.delete(path);
     return managed;
   }

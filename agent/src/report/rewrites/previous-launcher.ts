@@ -3,6 +3,7 @@
  * pod manifest back, or delete the drop-in or the mask that blocks a unit other than etcd.service.
  */
 import { createHash } from 'node:crypto';
+import { fallBackTo } from '@etcd-agent/platform';
 import { type PreviousLauncher, replacedLaunchers } from '../../adopt/journal.js';
 import { blockLauncher } from '../../adopt/switch-over.js';
 import type { AdoptionSystem } from '../../adopt/system.js';
@@ -62,7 +63,9 @@ export class PreviousLauncherMonitor {
     this.reported.add(path);
     const at = clock.now();
     const change = { path, changedMs: at.getTime(), response: 'block' } as const;
-    const bytes = await files.readRange(path, 0, foreignCopyBytesMax + 1).catch(() => undefined);
+    const bytes = await files
+      .readRange(path, 0, foreignCopyBytesMax + 1)
+      .catch(fallBackTo(undefined, this.host.log, 'cannot read the previous launcher'));
     if (bytes === undefined) return this.record({ ...change, kind: 'deleted' });
     const sha256 = createHash('sha256').update(bytes).digest('hex');
     const copy = await saveForeignCopy(files, paths.rewrittenDir, { path, bytes, sha256, at }).catch(

@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { fallBackTo } from '@etcd-agent/platform';
 import {
   Fault,
   type MemberSpec,
@@ -176,7 +177,9 @@ export class WebhookNotifier {
   /** Omits agents that do not answer, and those with another configuration, which may post to another receiver. */
   private async queryPeers(signal: AbortSignal): Promise<(PeerDeliveries & { node: string })[]> {
     const { store, peers } = this.host;
-    const [spec, self] = await Promise.all([store.spec(), store.identity()]).catch(() => []);
+    const [spec, self] = await Promise.all([store.spec(), store.identity()]).catch(
+      fallBackTo([], this.host.log, 'cannot read the spec or the identity'),
+    );
     if (spec === undefined || self === undefined || signal.aborted) return [];
     const queries = Promise.all(
       spec.agents

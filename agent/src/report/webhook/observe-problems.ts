@@ -1,5 +1,6 @@
 /** Collects the input for `findClusterProblems` from the agent's components. It sends no requests. */
 import { classifyExpiry } from '@etcd-agent/pki';
+import { fallBackTo } from '@etcd-agent/platform';
 import type { Archiver } from '../../backup/history/archiver.js';
 import type { SnapshotSchedule } from '../../backup/snapshots/schedule.js';
 import type { Uploader } from '../../backup/uploads/uploader.js';
@@ -42,7 +43,9 @@ export function problemObserver(host: AgentHost, sources: Sources): () => Promis
     if (nowMs - certificatesAtMs >= certificatesMs) {
       certificatesAtMs = nowMs;
       // An unreadable certificate must not silence the other checks. The healing rules report it.
-      expiring = await expiringCertificates(host).catch(() => expiring);
+      expiring = await expiringCertificates(host).catch(
+        fallBackTo(expiring, host.log, 'cannot read the certificates'),
+      );
     }
     const last = (await schedule.view('inMemory'))?.last;
     const uploads = spec.s3 && (await uploader.status());

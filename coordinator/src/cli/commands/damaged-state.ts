@@ -1,7 +1,8 @@
 /** Adds damage in the state directory to a command's result or error. */
 
-import { FileError, ignoreErrors } from '@etcd-agent/platform';
+import { FileError, fallBackTo, ignoreErrors } from '@etcd-agent/platform';
 import { nextStep } from '../../base/advice/next-step.js';
+import { debugLog } from '../../base/debug-log.js';
 import { Failure } from '../../base/failure.js';
 import type { CommandView } from '../../base/view.js';
 import { checkStateDir } from '../../cluster/state-check/check-state.js';
@@ -33,7 +34,9 @@ export async function withStateDamage(stateDir: string, view: CommandView): Prom
 /** Returns the errors to print. A damaged file can surface as any parser's or TLS error, which does not name it. */
 export async function explainWithStateDamage(stateDir: string, error: unknown): Promise<unknown[]> {
   if (error instanceof DamagedStateFailure) return [error];
-  const damaged = await findDamage(stateDir).catch(() => []);
+  const damaged = await findDamage(stateDir).catch(
+    fallBackTo([], debugLog, 'cannot check the state for damage'),
+  );
   if (damaged.length === 0) return [error];
   // The error may be unrelated, so its message stays, but without the request for a bug report.
   const isUnexpected = error instanceof Error && !(error instanceof Failure || error instanceof FileError);

@@ -1,3 +1,4 @@
+import { FileError } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
 import { silentContext } from '../../base/context.js';
 import { enrolledNodes } from '../../cluster/link/node-records.js';
@@ -12,6 +13,7 @@ import { upgradeChange } from '../change/upgrade/upgrade.js';
 import { defragChange } from '../maintenance/database/defrag.js';
 import { RestoreChange } from '../recovery/from-snapshot/restore-change.js';
 import { CaRotationChange } from '../security/ca-rotation/rotation-change.js';
+import { refuseDuringAdoption } from './adoption-gate.js';
 import { runChange } from './run-change.js';
 
 const policies = ['allowed', 'onceTaken', 'refused'] as const;
@@ -73,4 +75,12 @@ test('during an adoption, undo is always allowed, restart and defrag once every 
     restore: 'refused',
     'certs rotate-ca': 'refused',
   });
+});
+
+test('a temporary failure to read the record stops a change, but a damaged record does not', async () => {
+  const { state } = (await bootstrappedTestCluster()).cluster;
+  await state.write('{', 'bootstrap.json');
+  await refuseDuringAdoption(state, 'refused');
+  state.text = () => Promise.reject(new FileError('read', 'bootstrap.json', 'EMFILE', 'too many open files'));
+  await expect(refuseDuringAdoption(state, 'refused')).rejects.toThrow('too many open files');
 });

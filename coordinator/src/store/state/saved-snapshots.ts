@@ -2,7 +2,7 @@
  * Maintains `snapshots.json`, the index of snapshots saved by this coordinator. The snapshot files themselves can be
  * stored anywhere.
  */
-import { FileError } from '@etcd-agent/platform';
+import { FileError, fallBackTo } from '@etcd-agent/platform';
 import {
   instantSchema,
   nameSchema,
@@ -11,6 +11,7 @@ import {
   uint64Schema,
 } from '@etcd-agent/protocol';
 import * as z from 'zod';
+import { debugLog } from '../../base/debug-log.js';
 import { Failure } from '../../base/failure.js';
 import { localDisk } from '../../base/local-disk.js';
 import type { StateDir } from './state-dir.js';
@@ -79,6 +80,6 @@ export async function revokeVerification(state: StateDir, path: string): Promise
 /** Whether the file still exists with the recorded size. Does not check its contents. */
 export async function snapshotFileExists({ file, bytes }: SavedSnapshotEntry): Promise<boolean> {
   // An inaccessible file is no usable backup: pruning must neither count on it nor fail because of it.
-  const status = await localDisk.stat(file).catch(() => undefined);
+  const status = await localDisk.stat(file).catch(fallBackTo(undefined, debugLog, `cannot inspect ${file}`));
   return status?.isFile() === true && status.size === bytes;
 }

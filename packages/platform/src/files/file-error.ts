@@ -41,11 +41,12 @@ export function errnoOf(error: unknown): string {
 
 /** A `.catch` handler that returns undefined if the path does not exist and rethrows any other error. */
 export function missingAsUndefined(error: unknown): undefined {
-  const code = errnoOf(error);
-  if (code === 'ENOENT' || code === 'ENOTDIR') {
-    return undefined;
-  }
+  if (isMissing(error)) return undefined;
   throw error;
+}
+
+export function isMissing(error: unknown): boolean {
+  return ['ENOENT', 'ENOTDIR'].includes(errnoOf(error));
 }
 
 const pendingOperations = new Set<{ readonly path: string }>();

@@ -5,6 +5,7 @@ import {
   damageOverrideFile,
   databaseCheckPaths,
   FileError,
+  fallBackTo,
   ignoreErrors,
   shellWord,
 } from '@etcd-agent/platform';
@@ -228,7 +229,9 @@ export class DatabaseCheck {
   }
 
   private isOverridden(dataDir: string): Promise<boolean> {
-    return this.host.files.exists(damageOverrideFile(dataDir)).catch(() => false);
+    return this.host.files
+      .exists(damageOverrideFile(dataDir))
+      .catch(fallBackTo(false, this.host.log, 'cannot check for a damage override'));
   }
 
   private fileTag(dataDir: string): Promise<string> {

@@ -9,6 +9,7 @@ import {
   type MemberId,
   type MemberStatus,
 } from '@etcd-agent/etcd';
+import { fallBackTo } from '@etcd-agent/platform';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { readOptionalText } from '../../../host/read-optional-text.js';
 import type { DivergenceFacts, ObservedState } from '../../plan/observed-state.js';
@@ -74,7 +75,9 @@ export class DivergenceWatch {
     const { files, paths, log } = this.host;
     if (this.unverifiedId === undefined) {
       // Any read failure counts as a recorded alarm, which is the safe assumption.
-      const text = await readOptionalText(files, paths.uncheckedAlarm).catch(() => localNode.clusterId);
+      const text = await readOptionalText(files, paths.uncheckedAlarm).catch(
+        fallBackTo(localNode.clusterId, log, 'cannot read the recorded alarm'),
+      );
       this.storedId = text?.trim() ?? '';
       this.unverifiedId = this.storedId;
     }

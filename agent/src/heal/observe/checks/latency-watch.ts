@@ -2,7 +2,9 @@
  * Samples the local member's latency. Each sample begins with the durations of a poll that the healing loop makes
  * anyway. etcd's metrics are read in the background, and only if the member has written or looks slow.
  */
-import { type MemberLatency, type MemberSpec, timers } from '@etcd-agent/protocol';
+
+import { fallBackTo } from '@etcd-agent/platform';
+import { LinkError, type MemberLatency, type MemberSpec, timers } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import type { StoredIdentity } from '../../../host/state/store.js';
 import {
@@ -213,7 +215,7 @@ export class LatencyWatch {
       up.map(async (peer) => {
         const latency = await this.host.peers
           .latency(peer, identity, observeTimeoutMs)
-          .catch(() => undefined);
+          .catch(fallBackTo(undefined, this.host.log, 'cannot read the latency of a peer', LinkError));
         return latency === undefined ? [] : [{ node: peer.name, latency }];
       }),
     );

@@ -2,8 +2,8 @@
  * Times a start's wait for unreachable agents. The durations that justify a repair restart after every interruption. This
  * one ends only when the member serves, or may have served: after a reboot or a long absence of the agent.
  */
-import { FileError, ignoreErrors } from '@etcd-agent/platform';
-import type { MemberSpec } from '@etcd-agent/protocol';
+import { FileError, fallBackTo, ignoreErrors } from '@etcd-agent/platform';
+import { LinkError, type MemberSpec } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { StateFile } from '../../../host/state/state-file.js';
@@ -54,7 +54,9 @@ export class PeerWait {
     );
     const responses = await Promise.all(
       reachable.map(async (peer) => {
-        const quorum = await this.host.peers.lastQuorum(peer, identity, queryMsMax).catch(() => null);
+        const quorum = await this.host.peers
+          .lastQuorum(peer, identity, queryMsMax)
+          .catch(fallBackTo(null, this.host.log, 'cannot read the last quorum of a peer', LinkError));
         return quorum === null ? [] : [{ ...quorum, by: peer.name }];
       }),
     );

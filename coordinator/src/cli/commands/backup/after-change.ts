@@ -1,7 +1,10 @@
 /** Backs up the state after a command that may have changed it, whether or not that command succeeded. */
+
+import { fallBackTo } from '@etcd-agent/platform';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
+import { debugLog } from '../../../base/debug-log.js';
 import { Failure } from '../../../base/failure.js';
 import { readJoinToken } from '../../../cluster/link/join-tokens.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
@@ -24,7 +27,9 @@ export async function backUpChangedState(
   trigger: AgentCopyTrigger = 'onChange',
 ): Promise<void> {
   // If the state cannot be opened, the command has already reported that.
-  const cluster = await openCluster(context.stateDir).catch(() => undefined);
+  const cluster = await openCluster(context.stateDir).catch(
+    fallBackTo(undefined, debugLog, 'cannot open the state', Failure),
+  );
   if (cluster === undefined) return;
   const problems = new Set<string>();
   const collect = (error: Error) => {

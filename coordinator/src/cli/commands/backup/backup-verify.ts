@@ -1,12 +1,13 @@
 /** `coordinator backup verify`. */
 
-import { ignoreErrors } from '@etcd-agent/platform';
+import { fallBackTo, ignoreErrors } from '@etcd-agent/platform';
 import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
+import { debugLog } from '../../../base/debug-log.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';
@@ -35,7 +36,9 @@ export async function backupVerifyHandler(
   flags: CliOptions<'backup verify'>,
 ): Promise<CommandView> {
   // Verification must work however the local state is damaged, because the backup exists for that case.
-  const local = await openCluster(context.stateDir).catch(() => undefined);
+  const local = await openCluster(context.stateDir).catch(
+    fallBackTo(undefined, debugLog, 'cannot open the state', Failure),
+  );
   const { copies, isOnlyBackup } = await verifyAgents(context, local, flags);
   const view = isOnlyBackup ? withoutBucket(local) : await verifyBucket(context, local, flags);
   const problems = [

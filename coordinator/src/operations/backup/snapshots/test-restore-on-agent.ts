@@ -3,7 +3,7 @@
  * tested and then removed from the agent.
  */
 
-import { ignoreErrors } from '@etcd-agent/platform';
+import { fallBackTo, ignoreErrors } from '@etcd-agent/platform';
 import {
   Fault,
   formatBytes,
@@ -13,6 +13,7 @@ import {
   type StoredSnapshot,
 } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { debugLog } from '../../../base/debug-log.js';
 import { Failure } from '../../../base/failure.js';
 import { type Progress, throttleByPercent } from '../../../base/progress.js';
 import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js';
@@ -146,7 +147,13 @@ export async function verifySnapshotFile(
   progress: Progress,
 ) {
   // This only picks a preferred node. A test restore needs neither a running etcd nor its credentials.
-  const preferred = on ?? (await findSnapshotSourceMember(cluster, undefined).catch(() => undefined))?.name;
+  const preferred =
+    on ??
+    (
+      await findSnapshotSourceMember(cluster, undefined).catch(
+        fallBackTo(undefined, debugLog, 'cannot select a member', Failure),
+      )
+    )?.name;
   const tested = await testRestoreFromFile(cluster, path, { on, preferred }, progress);
   const verified = { at: new Date().toISOString(), on: tested.on, content: tested.content };
   const unlisted = await tryUpdateSnapshotIndex(cluster.state, 'coordinator snapshot verify', (notes) =>

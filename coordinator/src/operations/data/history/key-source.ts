@@ -1,6 +1,8 @@
 /** Resolves the options of `data restore` and `data get` to a revision or a file. */
 
+import { fallBackTo } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
+import { debugLog } from '../../../base/debug-log.js';
 import type { PointInTime } from '../../../base/point-in-time.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { withPointInTimeSnapshot } from '../../backup/history/point-in-time.js';
@@ -66,5 +68,7 @@ async function checkSource({ host, defect }: SnapshotSource, path: string): Prom
   // A host checks the whole snapshot, of which the file may be an extract.
   if (host !== undefined) return checkDatabaseOnHost(host.link, host.snapshot);
   // The restore itself explains why a file cannot be read.
-  return checkDatabaseInFile(path).catch(() => ({ defect: undefined, warnings: [] }));
+  return checkDatabaseInFile(path).catch(
+    fallBackTo({ defect: undefined, warnings: [] }, debugLog, `cannot check ${path}`),
+  );
 }
