@@ -104,7 +104,8 @@ function defineTests(lab: Lab): void {
   afterAll(() => mirror?.stop());
 
   test('the guide leads from three addresses to a leader and a replica', async () => {
-    await replayShellBlock(operator, mirror.adapt(`${installCoordinator}${createCluster}`));
+    await replayShellBlock(operator, installCoordinator!);
+    await replayShellBlock(operator, mirror.adapt(createCluster!));
     for (const database of databases) {
       const adapt = (block: string) => block.replaceAll('db1', database.scope);
       const addresses = database.hosts.map(({ address }) => address);

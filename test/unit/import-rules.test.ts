@@ -86,6 +86,14 @@ const rules: readonly ImportRule[] = [
         ?.trim(),
   },
   {
+    name: 'the coordinator discards no failed query to an agent; see optional-query.ts',
+    of: (path) => path.startsWith('coordinator/src/') && !isTest(path),
+    violation: ({ text }) =>
+      /\bcall\('[\w.]+', [^;\n]*\)\s*\.catch\(\(\) =>|\{ responded(: \w+)? \} = await queryAgents/.exec(
+        text,
+      )?.[0],
+  },
+  {
     name: 'every folder of the coordinator is in a layer',
     of: (path) => /^coordinator\/src\/.*\//.test(path) && !isTest(path),
     violation: ({ path }) => (layerOf(path) === -1 ? 'no layer' : undefined),

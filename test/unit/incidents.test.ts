@@ -53,6 +53,58 @@ for (const { name, expected, pages } of incidents)
     expect(liveContradictions(status, live)).toEqual([]);
   });
 
+type Facts = Parameters<typeof views.diagnose>[0];
+
+/** The fields of an agent's report, and whether they can cause more than a note. */
+const optionalFacts = {
+  ...{
+    view: true,
+    healing: true,
+    waitDurations: true,
+    latency: true,
+    uploads: true,
+    log: true,
+    lacksRevocations: true,
+  },
+  ...{
+    webhook: false,
+    rewritten: false,
+    outages: false,
+    rejected: false,
+    diskBudget: false,
+    stateCopy: false,
+    caKeyFiles: false,
+  },
+};
+
+/** Returns the facts that would have been gathered if one query had failed on these nodes. */
+function withFailedQuery(facts: Facts, fact: string, nodes: readonly string[]): Facts {
+  const reports = facts.agents.reports.map((report) =>
+    nodes.includes(report.node) ? { ...report, [fact]: fact === 'outages' ? [] : undefined } : report,
+  );
+  const derived = { uploads: 'uploads', webhook: 'webhook', view: 'scheduleHistory' }[fact];
+  return {
+    ...facts,
+    ...(derived !== undefined && { [derived]: undefined }),
+    agents: { ...facts.agents, reports },
+    unread: nodes.map((node) => ({ fact: fact as never, node, why: 'the query failed' })),
+  };
+}
+
+for (const { name } of incidents)
+  test(`no failed query turns a recorded incident into good news or an outage: ${name}`, () => {
+    const facts = readRecording<Facts>(name);
+    const { exit, reports } = views.diagnose(facts);
+    const nodes = reports.map(({ node }) => node);
+    for (const failing of nodes.length === 0 ? [] : [...nodes.map((node) => [node]), nodes])
+      for (const [fact, mayHideProblem] of Object.entries(optionalFacts)) {
+        const diagnosis = views.diagnose(withFailedQuery(facts, fact, failing));
+        const context = `${fact} on ${failing}`;
+        expect(diagnosis.exit, context).toBe(exit === 'ok' && mayHideProblem ? 'degraded' : exit);
+        expect(diagnosis.problems.find(({ id }) => id === 'queryFailed')?.nodes, context).toEqual(failing);
+      }
+  });
+
 test('every recording belongs to an incident, and has no key or temporary path', () => {
   const files = readdirSync(recordingsDir);
   const names = incidents.map(({ name }) => name);

@@ -15,7 +15,11 @@ import type { HealStep } from '../plan/step.js';
 import { cluster, journal, observed } from '../plan/testdata/observed-states.js';
 import { FakeCluster } from './fake-cluster.js';
 
-export const discardedEvents: EventLog = { record: async () => {}, read: () => ({ events: [], newest: 0 }) };
+export const discardedEvents: EventLog = {
+  record: async () => {},
+  damagedLines: () => 0,
+  read: () => ({ events: [], newest: 0 }),
+};
 
 export class StepFixture extends FakeNode {
   readonly etcd = new FakeCluster();

@@ -64,3 +64,21 @@ test('a failed write affects neither the caller nor later events', async () => {
   await record('second');
   expect(readFileSync(path, 'utf8').slice(-150)).toContain('second');
 });
+
+test('a damaged line counts only for the periods in which it can have been written', async () => {
+  const path = join(directory, 'events.jsonl');
+  const event = (seq: number, at: string) =>
+    JSON.stringify({ seq, at, kind: 'done', rule: 'outage', message: '' });
+  const lines = [
+    '{"seq":1,"at',
+    event(2, '2026-01-01T00:00:00.000Z'),
+    '{"newer":true}',
+    '\0\0',
+    event(5, '2026-01-03T00:00:00.000Z'),
+  ];
+  writeFileSync(path, `${lines.join('\n')}\n`);
+  const events = await openEventLog({ files: linuxFiles, clock: systemClock, log: silentLogger, path });
+  expect(
+    ['2025-12-31', '2026-01-02', '2026-01-04'].map((day) => events.damagedLines(Date.parse(day))),
+  ).toEqual([2, 1, 0]);
+});

@@ -19,6 +19,8 @@ export interface EventLog {
   record(kind: AgentEvent['kind'], rule: string, message: string, evidence?: DecisionEvidence): Promise<void>;
   /** Returns events with a sequence number greater than `after`, oldest first. */
   read(after: number, limit: number): { readonly events: AgentEvent[]; readonly newest: number };
+  /** Counts the lines that were unreadable when the log was opened, and may have been written since `sinceMs`. */
+  damagedLines(sinceMs: number): number;
 }
 
 interface Options {
@@ -31,10 +33,12 @@ interface Options {
 /** Opens the event log and loads the existing events, skipping any lines truncated by a power failure. */
 export async function openEventLog({ files, clock, log, path }: Options): Promise<EventLog> {
   const rotatedPath = `${path}.1`;
-  const events = [
+  const lines = [
     ...parse(await readOptionalText(files, rotatedPath)),
     ...parse(await readOptionalText(files, path)),
   ];
+  const events = lines.filter((line) => line !== 'damaged');
+  const damagedBeforeMs = damageTimes(lines, clock.now().getTime());
   let newest = events.at(-1)?.seq ?? 0;
   let bytes = (await readOptionalText(files, path))?.length ?? 0;
   /**
@@ -79,16 +83,30 @@ export async function openEventLog({ files, clock, log, path }: Options): Promis
       const from = events.findIndex(({ seq }) => seq > after);
       return { events: from === -1 ? [] : events.slice(from, from + limit), newest };
     },
+    damagedLines: (sinceMs) => damagedBeforeMs.filter((beforeMs) => beforeMs >= sinceMs).length,
   };
 }
 
-function parse(text: string | undefined): AgentEvent[] {
-  return (text ?? '').split('\n').flatMap((line) => {
+/** Valid JSON in another format is from a newer release, and is not damage. */
+function parse(text: string | undefined): (AgentEvent | 'damaged')[] {
+  return (text ?? '').split('\n').flatMap<AgentEvent | 'damaged'>((line) => {
+    if (line === '') return [];
     try {
       const parsed = agentEventSchema.safeParse(JSON.parse(line));
       return parsed.success ? [parsed.data] : [];
     } catch {
-      return [];
+      return ['damaged'];
     }
   });
+}
+
+/** Returns the latest time at which each damaged line can have been written, which is that of the next event. */
+function damageTimes(lines: readonly (AgentEvent | 'damaged')[], nowMs: number): number[] {
+  const times: number[] = [];
+  let nextMs = nowMs;
+  for (const line of lines.toReversed()) {
+    if (line === 'damaged') times.push(nextMs);
+    else nextMs = Date.parse(line.at);
+  }
+  return times;
 }

@@ -14,7 +14,7 @@ function host(addressHere: boolean, reach: () => CloneWatch = () => expect.fail(
     spec: { node: 'etcd0', agents: [{ name: 'etcd0' }] },
     observed: { localNode, peers: [{ kind: 'up', view: { sights: [{ node: 'etcd0', agent }] } }] },
   } as unknown as HealAssessment;
-  const events = { record: vi.fn(), read: vi.fn() };
+  const events = { record: vi.fn(), read: vi.fn(), damagedLines: vi.fn() };
   const watch = new CloneWatch(
     { clock } as unknown as AgentHost,
     { conditions, events, lastAssessment: () => assessment },

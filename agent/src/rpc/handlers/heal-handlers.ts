@@ -136,7 +136,10 @@ export const healHandlers: RpcHandlers<HealMethods, RpcCallContext> = {
     return reconciler.healer.events.read(after, limit);
   },
 
-  'outages.list': async ({ forMs }, { outages }) => ({ reports: outages.list(forMs) }),
+  async 'outages.list'({ forMs }, { host, outages, reconciler }) {
+    const damagedLines = reconciler.healer.events.damagedLines(host.clock.now().getTime() - forMs);
+    return { reports: outages.list(forMs), ...(damagedLines > 0 && { damagedLines }) };
+  },
 
   async 'outages.expect'({ what, forMs }, { outages }) {
     outages.expect(what, forMs);

@@ -3,7 +3,7 @@
 import { type AgentMethods, ignoreUnknownMethod, type RpcResult } from '@etcd-agent/protocol';
 import type { Topology } from '../../store/topology/read.js';
 import type { NodeLink } from '../link/dial-node.js';
-import { queryAgents } from './query-agents.js';
+import { collectAnswers } from './optional-query.js';
 
 /** An older agent works only in its snapshot directory, and fails without it. */
 export async function listAvailableSnapshots(
@@ -23,7 +23,7 @@ export async function findUnreadBackups(
   links: readonly NodeLink[],
 ): Promise<UnreadBackups[]> {
   if (snapshots === undefined) return [];
-  const { responded } = await queryAgents({ links, failures: [] }, listAvailableSnapshots);
+  const responded = await collectAnswers(links, 'the list of snapshots', listAvailableSnapshots);
   return responded.flatMap(({ nodeAddress, value }) =>
     value.unreadable === null ? [] : [{ node: nodeAddress.name, reason: value.unreadable }],
   );

@@ -2,17 +2,20 @@
  * Reads etcd versions from the nodes rather than from the stored cluster record. The record may be stale, because etcd
  * can be upgraded without the coordinator.
  */
+
 import { type EtcdVersion, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { AgentConnections } from '../link/connect.js';
+import { collectAnswers } from './optional-query.js';
 import { oldestVersion, versionToRecord } from './plan/versions.js';
-import { queryAgents } from './query-agents.js';
 
 type Links = Pick<AgentConnections, 'links'>;
 
 /** Returns the etcd version that each node will run after its next restart. Omits nodes whose version is unknown. */
 export async function installedEtcdVersions({ links }: Links): Promise<ReadonlyMap<string, EtcdVersion>> {
-  const { responded } = await queryAgents({ links, failures: [] }, (link) => link.call('install.look', {}));
+  const responded = await collectAnswers(links, 'the installed etcd version', (link) =>
+    link.call('install.look', {}),
+  );
   return new Map(
     responded.flatMap(({ nodeAddress, value: { etcd } }) => {
       const version = etcd.kind === 'found' ? parseEtcdVersion(etcd.version) : undefined;
@@ -45,7 +48,9 @@ export async function currentEtcdVersion(
   desired: readonly string[],
   { etcdVersion }: Pick<ClusterRecord, 'etcdVersion'>,
 ): Promise<string> {
-  const { responded } = await queryAgents({ links, failures: [] }, (link) => link.call('node.observe', {}));
+  const responded = await collectAnswers(links, 'the running etcd version', (link) =>
+    link.call('node.observe', {}),
+  );
   const running = desired.map((name) => {
     const etcd = responded.find(({ nodeAddress }) => nodeAddress.name === name)?.value.etcd;
     return etcd?.kind === 'answering' ? etcd.version : undefined;

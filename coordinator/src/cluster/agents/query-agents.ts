@@ -10,6 +10,7 @@ import { toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
 import type { ReconnectPolicy } from '../link/reconnect.js';
 import { type Cluster, clusterLinkCredentials } from '../record/open-cluster.js';
+import { requireAnswers } from './optional-query.js';
 
 interface AgentResponse<T> {
   readonly nodeAddress: NodeAddress;
@@ -159,10 +160,10 @@ export async function agentFeatureLevel(link: NodeLink): Promise<number> {
   return (await ignoreUnknownMethod(link.call('etcd.tryOptions', { options: {} }))) === undefined ? 1 : 2;
 }
 
-/** Returns each agent's feature level, keyed by node name. Agents that do not respond are omitted. */
+/** Returns each agent's feature level, keyed by node name. Throws Failure if a connected agent does not respond. */
 export async function agentFeatureLevels(
   connections: AgentConnections,
 ): Promise<ReadonlyMap<string, number>> {
-  const { responded } = await queryAgents(connections, agentFeatureLevel);
+  const responded = await requireAnswers(connections.links, 'the feature level', agentFeatureLevel);
   return new Map(responded.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
 }

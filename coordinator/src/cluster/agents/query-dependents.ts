@@ -1,12 +1,16 @@
 /** Queries the agents for the systemd units that depend on etcd. */
+
 import { type DependentUnitView, ignoreUnknownMethod } from '@etcd-agent/protocol';
 import type { NodeLink } from '../link/dial-node.js';
+import { collectAnswers } from './optional-query.js';
 import type { NodeDependentUnits } from './plan/dependents.js';
-import { queryAgents } from './query-agents.js';
 
-/** Returns only the nodes that have such units. Agents that do not respond are omitted. */
-export async function queryDependentUnits(links: readonly NodeLink[]): Promise<NodeDependentUnits[]> {
-  const { responded } = await queryAgents({ links, failures: [] }, dependentUnitsOn);
+/** Returns only the nodes that have such units. A guard passes `requireAnswers`. */
+export async function queryDependentUnits(
+  links: readonly NodeLink[],
+  ask = collectAnswers,
+): Promise<NodeDependentUnits[]> {
+  const responded = await ask(links, 'the units that depend on etcd', dependentUnitsOn);
   return responded
     .map(({ nodeAddress, value }) => ({ node: nodeAddress.name, units: value }))
     .filter(({ units }) => units.length > 0);

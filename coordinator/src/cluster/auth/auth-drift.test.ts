@@ -9,14 +9,15 @@ it.each([
   ['disables authentication', { enabled: false }, 1],
   ['brings back a role', { users: [{ name: 'app', roles: ['root'] }] }, 1],
   ['replaces a user', { users: [{ name: 'old', roles: [] }] }, 2],
-  ['leaves etcd unreachable', undefined, undefined],
+  ['leaves etcd unreachable', undefined, 'unknown'],
 ])('after a restore that %s, the previous settings stay expected', async (_, change, count) => {
   const { cluster, state, record } = await certifiedCluster();
   const read = vi
     .spyOn(authStateModule, 'tryReadAuthState')
     .mockResolvedValue(change && { ...before, needsPasswords: false, ...change });
   await recordAuthBeforeRestore(state, before);
-  expect((await detectAuthDrift(cluster, record, { confirmIfSame: true }))?.changes.length).toBe(count);
+  const drift = await detectAuthDrift(cluster, record, { confirmIfSame: true });
+  expect(drift === 'unknown' ? drift : drift?.changes.length).toBe(count);
   read.mockResolvedValue({ ...before, needsPasswords: false });
   await detectAuthDrift(cluster, record);
   expect(await expectedAuth(cluster, record)).toEqual({ ...before, unconfirmed: true });

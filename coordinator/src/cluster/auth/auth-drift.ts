@@ -63,11 +63,12 @@ export async function detectAuthDrift(
   cluster: Cluster,
   record: ClusterRecord | undefined,
   { confirmIfSame = false } = {},
-): Promise<AuthDrift | undefined> {
+): Promise<AuthDrift | 'unknown' | undefined> {
   const before = await readAuthRecord(cluster.state);
   if (before?.unconfirmed !== true) return undefined;
-  const current = await tryReadAuthState(cluster, record);
-  if (current === undefined) return undefined;
+  if (record?.completedAt === undefined || record.underWay !== undefined) return undefined;
+  const current = (await tryReadAuthState(cluster, record)) ?? (await tryReadAuthState(cluster, record));
+  if (current === undefined) return 'unknown';
   const changes = authChanges(before, current).map((change) => `since the restore, ${change}`);
   if (changes.length > 0) return { changes, ...confirmAuthAdvice(before) };
   if (confirmIfSame) await confirmAuth(cluster.state, current.enabled);

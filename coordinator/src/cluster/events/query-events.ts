@@ -1,13 +1,14 @@
 /** Reads or streams events from all agents and merges them in chronological order. */
 
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { collectAnswers } from '../agents/optional-query.js';
 import { queryAgents, withAgents } from '../agents/query-agents.js';
 import { connectToNode } from '../link/connect-node.js';
 import { toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { endOf } from '../outages/member-outages.js';
-import { affects, type Outage } from '../outages/merge-outages.js';
-import { readOutages, recentOutagesMs } from '../outages/read-outages.js';
+import { affects } from '../outages/merge-outages.js';
+import { type OutageHistory, readOutages, recentOutagesMs } from '../outages/read-outages.js';
 import { type Cluster, clusterLinkCredentials, nodeAddressOf, openCluster } from '../record/open-cluster.js';
 import { outageEvent } from './outage-event.js';
 import {
@@ -30,24 +31,25 @@ export interface EventQuery {
 export async function queryEvents(stateDir: string, query: EventQuery) {
   const cluster = await openCluster(stateDir);
   const limit = limitOf(query);
-  const outages = outagesOf(cluster, query);
-  const responses = await withAgents(cluster, nodeAddressesOf(cluster, query), (connections) =>
-    queryAgents(connections, async (link) => {
-      const [found, status] = await Promise.all([
-        readNewestEvents(link, { limit, sinceMs: momentOf(query, link.clock.offsetMs) }),
-        link.call('heal.status', {}).catch(() => undefined),
-      ]);
-      return { ...found, waiting: status?.waiting ?? [] };
-    }),
-  );
-  const rows = (await outages).map((outage) => outageEvent(outage, query.node));
+  const readEvents = () =>
+    withAgents(cluster, nodeAddressesOf(cluster, query), (connections) =>
+      queryAgents(connections, async (link) => {
+        const [found, [status]] = await Promise.all([
+          readNewestEvents(link, { limit, sinceMs: momentOf(query, link.clock.offsetMs) }),
+          collectAnswers([link], 'the healing status', ({ call }) => call('heal.status', {})),
+        ]);
+        return { ...found, waiting: status?.value.waiting ?? [] };
+      }),
+    );
+  const [responses, history] = await Promise.all([readEvents(), outagesOf(cluster, query)]);
+  const rows = history.outages.map((outage) => outageEvent(outage, query.node));
   const all = mergeEventsByTime([...responses.responded.flatMap(({ value }) => value.events), ...rows]);
   // A night of routine events must not hide an outage.
   const shown = all.filter(
     (event, at) =>
       at >= all.length - (limit ?? all.length) || (query.limit === undefined && rows.includes(event)),
   );
-  return { shown, answers: responses };
+  return { shown, answers: responses, history };
 }
 
 export async function streamEvents(
@@ -76,7 +78,9 @@ export async function streamEvents(
     ...sink,
   });
   // The end of the stream does not wait for a connection to a dead host.
-  void followOutages(cluster, query, sink);
+  followOutages(cluster, query, sink).catch((error: Error) =>
+    sink.notify(`outages are no longer listed: ${error.message}`),
+  );
   await events;
 }
 
@@ -87,15 +91,18 @@ const settledMs = 10_000;
 async function followOutages(
   cluster: Cluster,
   query: EventQuery,
-  { emit, signal }: Pick<FollowEventsOptions, 'emit' | 'signal'>,
+  { emit, notify, signal }: Pick<FollowEventsOptions, 'emit' | 'notify' | 'signal'>,
 ): Promise<void> {
+  let shownWarnings: readonly string[] = [];
   let emittedMs = query.limit === undefined ? 0 : Date.now();
   while (!signal.aborted) {
     const untilMs = Date.now() - settledMs;
-    const outages = await outagesOf(cluster, {
+    const { outages, warnings } = await outagesOf(cluster, {
       ...query,
       sinceMs: emittedMs === 0 ? query.sinceMs : recentOutagesMs,
     });
+    for (const warning of warnings) if (!shownWarnings.includes(warning)) notify(`warning: ${warning}`);
+    shownWarnings = warnings;
     const ended = outages.filter((outage) => endOf(outage) > emittedMs && endOf(outage) <= untilMs);
     emit(ended.map((outage) => outageEvent(outage, query.node)));
     emittedMs = Math.max(1, emittedMs, ...ended.map(endOf));
@@ -103,11 +110,13 @@ async function followOutages(
   }
 }
 
-/** Never rejects, because the query for the events reports the same failures. */
-async function outagesOf(cluster: Cluster, { node, sinceMs, limit }: EventQuery): Promise<Outage[]> {
+async function outagesOf(cluster: Cluster, { node, sinceMs, limit }: EventQuery): Promise<OutageHistory> {
   const forMs = sinceMs ?? (limit === undefined ? recentOutagesMs : Date.now());
-  const outages = await readOutages(cluster, forMs).catch(() => []);
-  return outages.filter((outage) => node === undefined || affects(outage, node));
+  const history = await readOutages(cluster, forMs);
+  return {
+    ...history,
+    outages: history.outages.filter((outage) => node === undefined || affects(outage, node)),
+  };
 }
 
 function nodeAddressesOf(cluster: Cluster, { node }: EventQuery) {

@@ -36,13 +36,15 @@ export async function observeMembers(
         };
         if (status === undefined) return common;
         const isDetailed = status.dbSizeBytes >= detailBytesMin;
+        const quotaBytes = isDetailed ? await readRunningQuota(endpoint, credentials) : undefined;
         return {
           ...common,
           version: status.version,
           isLeader: status.leader === status.memberId,
           fileBytes: status.dbSizeBytes,
           usedBytes: isDetailed ? status.dbSizeInUseBytes : undefined,
-          quotaBytes: isDetailed ? await readRunningQuota(endpoint, credentials) : undefined,
+          quotaBytes,
+          ...(isDetailed && quotaBytes === undefined && { isQuotaUnknown: true }),
           appliedIndex: status.raftAppliedIndex,
         };
       },

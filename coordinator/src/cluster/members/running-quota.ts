@@ -9,14 +9,15 @@ import type { AdminCredentials } from './probe-members.js';
 /** Time and size limits for the metrics request. A typical response is only a few hundred kilobytes. */
 export const metricsLimits = { msMax: 5_000, bytesMax: 8 * 1024 * 1024 };
 
-/** Returns the quota in bytes, or undefined if the member is unreachable or does not report it. */
+/** Returns the quota in bytes, or undefined if two requests fail or the member does not report it. */
 export async function readRunningQuota(
   endpoint: string,
   credentials: AdminCredentials,
 ): Promise<number | undefined> {
-  return parseQuotaMetric(
-    await etcdNetwork.getText(`${endpoint}/metrics`, credentials, metricsLimits).catch(() => ''),
-  );
+  const read = () => etcdNetwork.getText(`${endpoint}/metrics`, credentials, metricsLimits);
+  return read()
+    .catch(read)
+    .then(parseQuotaMetric, () => undefined);
 }
 
 /** Extracts the quota in bytes from etcd's metrics, where it appears as a float such as `2.147483648e+09`. */

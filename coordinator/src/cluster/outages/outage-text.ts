@@ -73,3 +73,7 @@ export function outageEventKind({ scope, cause, backMs }: Outage): 'waiting' | '
   if (backMs === undefined) return 'waiting';
   return cause === 'planned' || scope === 'election' ? 'done' : 'failed';
 }
+
+export function damagedLogText(node: string, lines: number): string {
+  return `the event log of ${node} has ${lines} damaged ${lines === 1 ? 'line' : 'lines'}, so an outage may be missing`;
+}

@@ -1,26 +1,57 @@
 /** Fetches the agents' outage reports. */
 
 import { type OutageReport, shiftOutage } from '@etcd-agent/protocol';
+import { queryOptional, unreadText } from '../agents/optional-query.js';
 import { connectToAgents } from '../agents/query-agents.js';
 import { type NodeLink, significantOffsetMs } from '../link/dial-node.js';
 import type { Cluster } from '../record/open-cluster.js';
 import { mergeOutages, type Outage } from './merge-outages.js';
+import { damagedLogText } from './outage-text.js';
 
 /** The period that `status`, `explain` and the page cover. */
 export const recentOutagesMs = 24 * 3_600_000;
 
-/** Returns the reports on the coordinator's clock. An older agent has none. */
-export async function queryOutages(link: NodeLink, forMs: number): Promise<OutageReport[]> {
-  const { reports } = await link.call('outages.list', { forMs }).catch(() => ({ reports: [] }));
-  return reports.map((report) => shiftOutage(report, -significantOffsetMs(link.clock)));
+export interface OutageHistory {
+  readonly outages: readonly Outage[];
+  /** One line for each agent whose reports may be missing. */
+  readonly warnings: readonly string[];
+  readonly hasFailedQuery: boolean;
+}
+
+/** Returns the reports on the coordinator's clock. */
+export async function queryOutages(
+  link: NodeLink,
+  forMs: number,
+): Promise<{ readonly reports: OutageReport[]; readonly damagedLines: number | undefined }> {
+  const { reports, damagedLines } = await link.call('outages.list', { forMs });
+  return {
+    reports: reports.map((report) => shiftOutage(report, -significantOffsetMs(link.clock))),
+    damagedLines,
+  };
 }
 
 /** Queries every agent that is reachable, because only its peers can report a dead host. */
-export async function readOutages(cluster: Cluster, forMs: number): Promise<Outage[]> {
+export async function readOutages(cluster: Cluster, forMs: number): Promise<OutageHistory> {
   const { links } = await connectToAgents(cluster, cluster.nodeAddresses, false, 'once');
-  const agents = links.map(async (link) => ({
-    node: link.nodeAddress.name,
-    outages: await queryOutages(link, forMs).finally(() => link.close()),
-  }));
-  return mergeOutages(await Promise.all(agents));
+  const results = await Promise.all(
+    links.map(async (link) => ({
+      node: link.nodeAddress.name,
+      result: await queryOptional(link, () => queryOutages(link, forMs)).finally(() => link.close()),
+    })),
+  );
+  return {
+    outages: mergeOutages(
+      results.map(({ node, result }) => ({
+        node,
+        outages: result.kind === 'answered' ? result.value.reports : [],
+      })),
+    ),
+    warnings: results.flatMap(({ node, result }) => {
+      if (result.kind === 'failed') return [unreadText('the outages', node, result.failure)];
+      return result.kind === 'answered' && result.value.damagedLines
+        ? [damagedLogText(node, result.value.damagedLines)]
+        : [];
+    }),
+    hasFailedQuery: results.some(({ result }) => result.kind === 'failed'),
+  };
 }

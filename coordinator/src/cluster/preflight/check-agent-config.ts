@@ -1,7 +1,8 @@
 /** Checks the agent.yaml that is on a host's disk now. A mistake in it has no effect until the agent's next start. */
+
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { Failure } from '../../base/failure.js';
-import { queryAgents } from '../agents/query-agents.js';
+import { requireAnswers } from '../agents/optional-query.js';
 import type { AgentConnections } from '../link/connect.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { type PreflightFinding, preflightFinding } from './findings.js';
@@ -31,10 +32,11 @@ export async function requireValidAgentConfigs(
   connections: AgentConnections,
   nodes: readonly string[],
 ): Promise<void> {
-  const { responded } = await queryAgents(connections, checkAgentConfig);
-  const failed = responded
-    .flatMap(({ value }) => value)
-    .find(({ node, result }) => result === 'fail' && (nodes.length === 0 || nodes.includes(node)));
+  const links = connections.links.filter(
+    ({ nodeAddress }) => nodes.length === 0 || nodes.includes(nodeAddress.name),
+  );
+  const responded = await requireAnswers(links, "the agent's configuration", checkAgentConfig);
+  const failed = responded.flatMap(({ value }) => value).find(({ result }) => result === 'fail');
   if (failed === undefined) return;
   const { node, message, next } = failed;
   throw new Failure({ exit: 'refused', what: `cannot reboot ${node}`, where: [message], next: next! });

@@ -12,7 +12,13 @@ export async function checkAuthentication(
 ): Promise<PreflightFinding[]> {
   const versions = runningVersions(members);
   const risks = authRisks(versions, cluster.topology);
-  if (risks.length === 0 || (await tryReadAuthState(cluster, record))?.enabled !== true) return [];
+  if (risks.length === 0 || record?.completedAt === undefined) return [];
+  const access = await tryReadAuthState(cluster, record);
+  if (access === undefined)
+    return [
+      preflightFinding({ name: 'coordinator' }, 'access', 'warn', 'cannot read the authentication settings'),
+    ];
+  if (!access.enabled) return [];
   return risks.map((risk) =>
     preflightFinding({ name: 'coordinator' }, 'access', risk.isFatal ? 'fail' : 'warn', risk.why, risk),
   );

@@ -2,6 +2,7 @@
  * Keeps the ledger (the list of issued certificates) in sync with the nodes. Records any missing certificates and
  * revokes the certificates of removed hosts.
  */
+
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { isIssuedBy, readCertificate } from '@etcd-agent/pki';
@@ -17,7 +18,7 @@ import {
 import { readAuthority } from '../../store/ca/signing-authority.js';
 import type { LedgerRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import { queryAgents } from '../agents/query-agents.js';
+import { collectAnswers } from '../agents/optional-query.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { openCluster, readClusterRecord } from '../record/open-cluster.js';
 
@@ -39,7 +40,7 @@ export async function recordInstalledCertificates(
   state: StateDir,
   links: readonly NodeLink[],
 ): Promise<void> {
-  const { responded } = await queryAgents({ links, failures: [] }, async (link) => {
+  const responded = await collectAnswers(links, 'the installed certificates', async (link) => {
     const verified: Installed = [];
     for (const { list, pem } of (await installedOn(link)) ?? (await visibleOn(state, link))) {
       const { known } = await readAuthority(state, list, new Date(), true);
@@ -77,7 +78,7 @@ export async function revokePreviousHostCertificates(
   state: StateDir,
   links: readonly NodeLink[],
 ): Promise<void> {
-  const { responded } = await queryAgents({ links, failures: [] }, installedOn);
+  const responded = await collectAnswers(links, 'the installed certificates', installedOn);
   for (const { nodeAddress, value = [] } of responded) {
     const keys = value.map(({ pem }) => readCertificate(pem).publicKeySha256);
     if (keys.length > 0)

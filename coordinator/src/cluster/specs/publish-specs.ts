@@ -11,6 +11,7 @@ import { Failure } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { currentEtcdVersion } from '../agents/etcd-versions.js';
+import { collectAnswers } from '../agents/optional-query.js';
 import {
   type AgentResponses,
   agentFeatureLevel,
@@ -94,7 +95,7 @@ export async function withKeyPins<Pinned extends SpecInputs['record']>(
   const isConnected = ({ name }: NodeAddress) => links.some(({ nodeAddress }) => nodeAddress.name === name);
   if (record.pinsKeys || record.underWay || !desiredNodes(nodeAddresses, record).every(isConnected))
     return record;
-  const { responded } = await queryAgents({ links, failures: [] }, agentFeatureLevel);
+  const responded = await collectAnswers(links, 'the feature level', agentFeatureLevel);
   const supporting = responded.filter(({ value }) => hasCapability(value, 'keyPins'));
   return supporting.length === links.length ? { ...record, pinsKeys: true } : record;
 }

@@ -46,6 +46,8 @@ export interface ClusterSummary {
   readonly quorum: VoterCounts;
   /** False if the quorum is lost, and also if it is unknown. */
   readonly hasQuorum: boolean;
+  /** Whether every read from this host timed out, although an agent's read succeeded. */
+  readonly isQuorumDisputed: boolean;
   /** Whether every node has a serving voter and a connected agent. */
   readonly isWhole: boolean;
   readonly rejectsWrites: boolean;
@@ -100,7 +102,9 @@ export function clusterSummary(facts: ClusterStatusInputs): ClusterSummary {
   const latency = reports.flatMap(({ node, latency }) => (latency ? [{ node, ...latency }] : []));
   const trust = trustOf(facts, nodes);
   const healthy = endpoints.filter(({ health }) => health.kind === 'healthy');
-  const availability = evaluateHealth({
+  const hasQuorum = serving.length > 0 || readsTimeOut;
+  const isQuorumDisputed = !hasQuorum && (facts.disputedReads?.length ?? 0) > 0;
+  const health = evaluateHealth({
     bootstrapped: record !== undefined,
     isStale: facts.stale !== undefined,
     isPartlyAdopted: isPartlyAdopted(record),
@@ -117,9 +121,10 @@ export function clusterSummary(facts: ClusterStatusInputs): ClusterSummary {
     facts,
     name: cluster.topology.name,
     record,
-    availability,
+    availability: isQuorumDisputed ? 'degraded' : health,
     quorum,
-    hasQuorum: serving.length > 0 || readsTimeOut,
+    hasQuorum,
+    isQuorumDisputed,
     isWhole: nodes.every(({ serves, isVoter, report }) => serves && isVoter && report !== undefined),
     rejectsWrites:
       alarms.length > 0 ||

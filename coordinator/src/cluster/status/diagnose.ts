@@ -22,6 +22,7 @@ import type { ClusterProblem } from './findings/problem-ids.js';
 import { findSecurityProblems, findTlsFailures } from './findings/security.js';
 import { findStateDamage, findStateDirNotes } from './findings/state-dir.js';
 import { findQuotaProblems, findRejectedWrites } from './findings/storage.js';
+import { findUnreadFacts } from './findings/unread.js';
 import type { ClusterStatusInputs } from './gather.js';
 import { leastLossFirst, withQuorumWarnings } from './step-risks.js';
 
@@ -55,7 +56,8 @@ function findProblems(summary: ClusterSummary): ClusterProblem[] {
   const { hosts, members, reports } = findNodeProblems(summary);
   const rejectedWrites = findRejectedWrites(summary, members);
   const precondition = findPrecondition(summary, hosts);
-  if (precondition !== undefined) return [...rejectedWrites, ...precondition, ...findStateDirNotes(summary)];
+  if (precondition !== undefined)
+    return [...rejectedWrites, ...precondition, ...findUnreadFacts(summary), ...findStateDirNotes(summary)];
   const isAutomatic = ({ action }: Problem) => action.kind === 'none';
   const manual = members.filter((problem) => !isAutomatic(problem));
   // Starting a member may end an outage sooner than repairing another host.
@@ -79,6 +81,7 @@ function findProblems(summary: ClusterSummary): ClusterProblem[] {
     ...findPendingChanges(summary),
     ...findSecurityProblems(summary),
     ...findBackupProblems(summary),
+    ...findUnreadFacts(summary),
     ...findHealingNotes(summary),
     ...findDifferentBuilds(summary),
     ...findClientNotes(summary),

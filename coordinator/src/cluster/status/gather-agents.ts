@@ -17,6 +17,7 @@ import type { CertificateRow } from '../../store/ca/ledger/certificate-row.js';
 import { readLedger } from '../../store/ca/ledger/ledger.js';
 import { DamagedStateFailure } from '../../store/state/damaged-file.js';
 import type { ClusterRecord } from '../../store/state/records.js';
+import { queryOptional } from '../agents/optional-query.js';
 import { connectToAgents, type FailedAgent } from '../agents/query-agents.js';
 import type { AgentConnections } from '../link/connect.js';
 import { isNotEnrolled, SlowAgentFailure, toNodeFailure } from '../link/dial-error.js';
@@ -26,10 +27,10 @@ import { queryOutages, recentOutagesMs } from '../outages/read-outages.js';
 import type { Cluster } from '../record/open-cluster.js';
 import { lacksAny } from '../revocation/revocation.js';
 import { queryAgentUploads } from './backups/gather-uploads.js';
-import { queryLatency } from './latency.js';
-import { markAdoptedCertificate, queryCaKeyFiles } from './security/adopted-certificates.js';
+import { markAdoptedCertificate } from './security/adopted-certificates.js';
 import type { HardeningFacts } from './security/hardening.js';
 import type { HashedCertificate } from './security/trust.js';
+import type { OptionalFact, UnreadFact } from './unread.js';
 import { queryWebhookStatus } from './webhook-deliveries.js';
 
 export interface AgentStatusRow {
@@ -77,6 +78,8 @@ export interface AgentsView {
   readonly newerSpec: MemberSpec | undefined;
   /** The specs of the agents that have missed a change. */
   readonly olderSpecs: readonly MemberSpec[];
+  /** The optional queries that failed on the agents in `reports`. */
+  readonly unread: readonly UnreadFact[];
 }
 
 export async function viewAgents(
@@ -91,15 +94,20 @@ export async function viewAgents(
   const adopted = await readAdoptedPki(state);
   const specs: MemberSpec[] = [];
   const failed = failures.map(agentFailure);
+  const unread: UnreadFact[] = [];
   const responses = await Promise.all(
     links.map(async (link) => {
+      const optional = optionalQueries(link, unread);
       try {
         const spec = link.hello.generation === generation ? null : (await link.call('spec.get', {})).spec;
         if (spec !== null) specs.push(spec);
-        return await queryAgent(link, cluster, adopted !== undefined, revoked);
+        return await queryAgent(link, optional, cluster, adopted !== undefined, revoked);
       } catch (error) {
         const { nodeAddress } = link;
-        const healing = error instanceof Fault ? await optional(link.call('heal.status', {})) : undefined;
+        const healing =
+          error instanceof Fault
+            ? await optional('healing', ({ call }) => call('heal.status', {}))
+            : undefined;
         failed.push({
           ...agentFailure({ nodeAddress, failure: toNodeFailure(nodeAddress, error) }),
           healing,
@@ -134,6 +142,7 @@ export async function viewAgents(
     adopted,
     caOutdated: failures.some(({ failure }) => failure instanceof OutdatedCaFailure),
     failures: failed,
+    unread: unread.filter(({ node }) => reports.some((report) => report.node === node)),
     olderSpecs: specs.filter((spec) => spec.generation <= generation),
     newerSpec: specs
       .filter((spec) => spec.generation > generation)
@@ -157,34 +166,62 @@ function failureKind(failure: Failure): AgentFailure['kind'] {
   return isNotEnrolled(cause) ? 'notEnrolled' : 'other';
 }
 
-/** Only the observation is required. Any other response is undefined if the call fails or the agent is too old for it. */
+type OptionalQuery = <T>(fact: OptionalFact, query: (link: NodeLink) => Promise<T>) => Promise<T | undefined>;
+
+/** The queries return undefined if the agent is too old. They also do so if they fail, which they add to `unread`. */
+function optionalQueries(link: NodeLink, unread: UnreadFact[]): OptionalQuery {
+  return async (fact, query) => {
+    const result = await queryOptional(link, query);
+    if (result.kind === 'failed')
+      unread.push({ fact, node: link.nodeAddress.name, why: result.failure.parts.what });
+    return result.kind === 'answered' ? result.value : undefined;
+  };
+}
+
+/** Only the observation is required. */
 function queryAgent(
   link: NodeLink,
+  optional: OptionalQuery,
   { topology, session }: Cluster,
   isAdopted: boolean,
   revoked: Revocations,
 ) {
+  const { call, nodeAddress } = link;
   const { snapshots, webhook } = topology;
-  const readRejected = () => optional(link.call('clients.rejected', {}));
+  const s3 = snapshots?.s3;
+  const readRejected = () => call('clients.rejected', {});
+  // The coordinator queries etcd itself, so the agent need not open a connection to it.
+  const observe = () => call('node.observe', { etcd: 'leave' });
+  const history = optional('outages', () => queryOutages(link, recentOutagesMs));
   return awaitFields({
-    node: link.nodeAddress.name,
-    // The coordinator queries etcd itself, so the agent need not open a connection to it.
-    observation: link.call('node.observe', { etcd: 'leave' }),
-    view: optional(link.call('peer.view', {})),
-    healing: optional(link.call('heal.status', {})),
-    waitDurations: optional(link.call('heal.durations', {})),
-    latency: queryLatency(link),
-    rewritten: optional(link.call('files.rewritten', {})),
-    outages: queryOutages(link, recentOutagesMs),
-    rejected: session?.recent(`rejected ${link.nodeAddress.name}`, readRejected) ?? readRejected(),
-    uploads: snapshots?.s3 && queryAgentUploads(link, snapshots.s3),
-    webhook: webhook && queryWebhookStatus(link),
-    log: snapshots?.continuous ? optional(link.call('peer.archive', {})) : undefined,
-    diskBudget: optional(link.call('disk.budget', {})),
-    stateCopy: optional(link.call('stateCopy.describe', {})),
-    caKeyFiles: isAdopted ? queryCaKeyFiles(link) : undefined,
-    lacksRevocations: optional(lacksRevocations(link, revoked)),
+    node: nodeAddress.name,
+    // The deadline also expires if this process has not run.
+    observation: observe().catch((error: unknown) => (isTimeout(error) ? observe() : Promise.reject(error))),
+    view: optional('view', () => call('peer.view', {})),
+    healing: optional('healing', () => call('heal.status', {})),
+    waitDurations: optional('waitDurations', () => call('heal.durations', {})),
+    latency: optional('latency', () => call('peer.latency', {})),
+    rewritten: optional('rewritten', () => call('files.rewritten', {})),
+    outages: history.then((answer) => answer?.reports ?? []),
+    damagedEventLines: history.then((answer) => answer?.damagedLines),
+    rejected: optional(
+      'rejected',
+      () => session?.recent(`rejected ${nodeAddress.name}`, readRejected) ?? readRejected(),
+    ),
+    uploads: s3 && optional('uploads', () => queryAgentUploads(link, s3)),
+    webhook: webhook && optional('webhook', queryWebhookStatus),
+    log: snapshots?.continuous ? optional('log', () => call('peer.archive', {})) : undefined,
+    diskBudget: optional('diskBudget', () => call('disk.budget', {})),
+    stateCopy: optional('stateCopy', () => call('stateCopy.describe', {})),
+    caKeyFiles: isAdopted
+      ? optional('caKeyFiles', async () => (await call('pki.caKeyFiles', {})).paths)
+      : undefined,
+    lacksRevocations: optional('lacksRevocations', () => lacksRevocations(link, revoked)),
   });
+}
+
+function isTimeout(error: unknown): boolean {
+  return error instanceof LinkError && error.kind === 'timeout';
 }
 
 /** A revocation does not change the spec, so the generation does not reveal that a node has missed one. */
@@ -193,10 +230,6 @@ async function lacksRevocations(link: NodeLink, revoked: Revocations): Promise<b
   if (revoked.etcd.length + revoked.peer.length === 0 || link.hello.generation === 0) return false;
   const { lists } = await link.call('pki.revocations', {});
   return lacksAny(lists, revoked);
-}
-
-function optional<T>(response: Promise<T>): Promise<T | undefined> {
-  return response.catch(() => undefined);
 }
 
 /** `Promise.all` for the fields of an object. */

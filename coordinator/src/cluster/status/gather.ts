@@ -1,6 +1,5 @@
 /** Collects raw status data about the members, agents and certificates without interpreting it. */
 
-import { isConnectFailure } from '@etcd-agent/etcd';
 import { certificateSha256, splitCertificates } from '@etcd-agent/pki';
 import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
@@ -18,11 +17,11 @@ import type { ClusterRecord, RotationRecord } from '../../store/state/records.js
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { version } from '../../version.js';
 import { withPeerTlsErrors } from '../agents/peer-tls.js';
-import { queryAgents, withAgents } from '../agents/query-agents.js';
+import { withAgents } from '../agents/query-agents.js';
 import { type AuthDrift, detectAuthDrift } from '../auth/auth-drift.js';
 import type { AgentConnections } from '../link/connect.js';
 import { findMemberEntry } from '../members/plan/member-states.js';
-import { type ClusterView, type EndpointView, probeCluster } from '../members/probe-members.js';
+import { type ClusterView, probeCluster } from '../members/probe-members.js';
 import { desiredNodes, readLostClusterRecord } from '../record/bootstrapped-record.js';
 import { type Cluster, readClusterRecord } from '../record/open-cluster.js';
 import type { UnfinishedOperation } from '../record/unfinished-restore.js';
@@ -35,11 +34,13 @@ import type { SnapshotScheduleHistory } from './backups/scheduled-snapshots.js';
 import { type StateBackupStatus, stateBackupStatus } from './backups/state-backup.js';
 import { gatherStateCopyFacts, type StateCopyFacts } from './backups/state-copies.js';
 import type { UploadFacts } from './backups/uploaded-snapshots.js';
+import { type ConfirmedProbe, confirmProbe } from './confirm-probe.js';
 import { type AgentsView, viewAgents } from './gather-agents.js';
 import type { HardeningFacts } from './security/hardening.js';
 import type { HashedCertificate } from './security/trust.js';
 import { readV2ApiUsage } from './security/v2-usage.js';
 import { storedTopologyFile, type UnfinishedChange, unfinishedChange } from './unfinished-change.js';
+import type { UnreadFact } from './unread.js';
 import { type WebhookDeliveries, webhookDeliveries } from './webhook-deliveries.js';
 
 /** The input to `diagnose`. Except for `at`, it is plain JSON, so that tests can record it. */
@@ -53,8 +54,9 @@ export interface ClusterStatusInputs {
   readonly observed: ClusterView | undefined;
   readonly agents: AgentsView;
   readonly coordinatorVersion?: string;
-  /** The nodes whose members this host cannot reach, but which have just served their own agent a linearizable read. */
-  readonly agentReads?: readonly string[];
+  readonly agentReads?: ConfirmedProbe['agentReads'];
+  readonly disputedReads?: ConfirmedProbe['disputedReads'];
+  readonly unread?: readonly UnreadFact[];
   /** The coordinator command that holds the state directory's lock, such as `restart`. */
   readonly runningCommand?: string | undefined;
   /** Set if the cluster was changed from another copy of the state directory, leaving this copy out of date. */
@@ -99,21 +101,39 @@ export async function gatherClusterFacts(
   const taken = record?.adoption?.stage === 'taking' ? record.adoption.taken : undefined;
   const nodeAddresses = cluster.nodeAddresses.filter(({ name }) => taken?.includes(name) ?? true);
   const desired = desiredNodes(nodeAddresses, record);
-  const [agents, observed, certificates, rotation, unfinished, knownCas, operatorRevoked] = await Promise.all(
-    [
+  const probe = () => viewMembers({ ...cluster, nodeAddresses }, desired);
+  const [agents, firstProbe, certificates, rotation, unfinished, knownCas, operatorRevoked] =
+    await Promise.all([
       viewAgents(cluster, record, connections),
-      record === undefined ? undefined : viewMembers({ ...cluster, nodeAddresses }, desired),
+      record === undefined ? undefined : probe(),
       stateDirCertificates(cluster),
       readRotation(cluster.state),
       unfinishedChange(cluster.state),
       readKnownCas(cluster),
       isOperatorRevoked(cluster),
-    ],
-  );
+    ]);
   const recent = <T>(key: string, read: () => Promise<T>) => cluster.session?.recent(key, read) ?? read();
   const views = agents.reports.flatMap((report) => report.view ?? []);
   const uploads = agents.reports.flatMap((report) => report.uploads ?? []);
   const webhooks = agents.reports.flatMap((report) => report.webhook ?? []);
+  const confirmed = firstProbe && (await confirmProbe(cluster, firstProbe, agents, probe));
+  const observed = confirmed?.observed;
+  const unread = [...agents.unread];
+  const missedChanges = await findMissedChanges(cluster, record, agents.olderSpecs).catch(
+    (error: unknown) => {
+      // A damaged or missing node record also has its own problem.
+      if (!(error instanceof Failure || error instanceof RangeError)) throw error;
+      unread.push({ fact: 'missedChanges', why: error.message });
+      return undefined;
+    },
+  );
+  const authDrift = await recent('auth', () => detectAuthDrift(cluster, record));
+  // Without a quorum, the settings are not expected to be readable.
+  if (authDrift === 'unknown' && observed?.endpoints.some(({ health }) => health.kind === 'healthy'))
+    unread.push({ fact: 'authDrift', why: 'a restore may have changed them, and etcd did not answer' });
+  const scheduleHistory = await recent(`schedule ${views.map(({ node }) => node).join()}`, () =>
+    gatherSnapshotScheduleHistory(cluster, record, views),
+  );
   const facts = {
     cluster: { topology: cluster.topology, nodeAddresses: cluster.nodeAddresses },
     record,
@@ -121,16 +141,13 @@ export async function gatherClusterFacts(
     observed: observed && (await checkPeerPorts(cluster, observed, agents)),
     agents,
     coordinatorVersion: version,
-    agentReads: await readThroughAgents(cluster, observed, agents),
+    agentReads: confirmed?.agentReads ?? [],
+    disputedReads: confirmed?.disputedReads ?? [],
+    unread: [...unread, ...(scheduleHistory?.unread ?? [])],
     runningCommand: (await runningCommand(cluster.state))?.replace(/^coordinator /, ''),
-    // A damaged or missing node record has its own problem.
-    missedChanges: await findMissedChanges(cluster, record, agents.olderSpecs).catch(
-      ignoreErrors(Failure, RangeError),
-    ),
-    authDrift: await recent('auth', () => detectAuthDrift(cluster, record)),
-    scheduleHistory: await recent(`schedule ${views.map(({ node }) => node).join()}`, () =>
-      gatherSnapshotScheduleHistory(cluster, record, views),
-    ),
+    missedChanges,
+    authDrift: authDrift === 'unknown' ? undefined : authDrift,
+    scheduleHistory,
     v2: agents.adopted && (await recent('v2', () => readV2ApiUsage(cluster, observed))),
     uploads: await gatherUploadFacts(cluster, record, uploads, views),
     webhook: record && (await webhookDeliveries(cluster, desired, webhooks)),
@@ -168,37 +185,6 @@ async function gatherStateDirFacts(cluster: Cluster): Promise<StateDirFacts> {
   };
 }
 
-/** An agent's last poll may predate a failure, so one that contradicts this host's probe is asked to read again. */
-export async function readThroughAgents(
-  cluster: Cluster,
-  view: ClusterView | undefined,
-  { reports }: AgentsView,
-): Promise<string[]> {
-  const disputed = cluster.nodeAddresses.filter(({ name }) => {
-    const hasFailed = view?.endpoints.some((each) => each.name === name && isUnreachable(each));
-    return hasFailed && reports.some((report) => report.node === name && report.view?.etcd === 'healthy');
-  });
-  if (disputed.length === 0) return [];
-  const observe = (connections: AgentConnections) =>
-    queryAgents(connections, (link) => link.call('node.observe', {}));
-  const { responded } = await withAgents(cluster, disputed, observe, true);
-  const serving = responded.filter(({ value: { etcd } }) => etcd.kind === 'answering' && etcd.healthy);
-  // The member may also have started since the first probe.
-  const { endpoints } = await probeCluster(
-    serving.map(({ nodeAddress }) => nodeAddress),
-    await readAdminCredentials(cluster.state),
-    secondProbeMsMax,
-    { watchesCommits: false },
-  );
-  return endpoints.filter(isUnreachable).map(({ name }) => name);
-}
-
-const secondProbeMsMax = 1_000;
-
-function isUnreachable({ health }: EndpointView): boolean {
-  return health.kind === 'unhealthy' && isConnectFailure(health.why);
-}
-
 async function checkPeerPorts(
   cluster: Cluster,
   view: ClusterView,
@@ -232,6 +218,7 @@ async function staleFacts(
     stale: { generation, agentGeneration: spec.generation },
     unfinished: undefined,
     agentReads: [],
+    disputedReads: [],
     observed: await probeCluster(endpoints, await readAdminCredentials(state), undefined, {
       connect: session?.connectMember,
     }),

@@ -1,14 +1,8 @@
-/** Collects and formats the latency that each agent reports for its member. The agents apply all thresholds. */
+/** Formats the latency that each agent reports for its member. The agents apply all thresholds. */
 import type { MemberLatency, SlownessDiagnosis } from '@etcd-agent/protocol';
-import type { NodeLink } from '../link/dial-node.js';
 
 export type LatencyRow = { readonly node: string } & MemberLatency;
 export type SlowMember = { readonly node: string } & SlownessDiagnosis;
-
-/** Returns undefined if the latency is unknown, for example because the agent is too old to report it. */
-export function queryLatency(link: NodeLink): Promise<MemberLatency | undefined> {
-  return link.call('peer.latency', {}).catch(() => undefined);
-}
 
 /** The leader comes first, because it delays every write. */
 export function slowMembers(rows: readonly LatencyRow[]): SlowMember[] {

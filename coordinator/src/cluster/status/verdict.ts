@@ -38,6 +38,8 @@ export function statusHeadline(diagnosis: Diagnosis): StatusHeadline {
     return { label: 'TLS FAILURE', state: 'etcd is running, but its quorum cannot be checked', findings: [] };
   if (exit === 'unreachable')
     return { state: 'all members and agents are unreachable from this host', findings: [] };
+  if (diagnosis.isQuorumDisputed)
+    return { state: 'the quorum is unknown: this host and the agents disagree', findings: [] };
   if (verdict === 'unknown')
     return { state: 'the quorum cannot be checked with this state directory', findings: [] };
   return { ...(verdict === 'degraded' && { label: 'degraded' }), state, tolerance, findings };

@@ -25,10 +25,9 @@ export interface WebhookDeliveries {
   readonly unconfigured: readonly string[];
 }
 
-/** Returns undefined if the agent does not answer. */
-export async function queryWebhookStatus(link: NodeLink): Promise<AgentWebhookStatus | undefined> {
-  const status = await link.call('webhook.status', {}).catch(() => undefined);
-  return status && { ...status, node: link.nodeAddress.name, nowMs: Date.now() + link.clock.offsetMs };
+export async function queryWebhookStatus(link: NodeLink): Promise<AgentWebhookStatus> {
+  const status = await link.call('webhook.status', {});
+  return { ...status, node: link.nodeAddress.name, nowMs: Date.now() + link.clock.offsetMs };
 }
 
 /** Returns undefined if the topology has no webhook. */

@@ -4,7 +4,7 @@ import { stat } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../base/context.js';
-import { queryAgents } from '../../cluster/agents/query-agents.js';
+import { requireAnswers } from '../../cluster/agents/optional-query.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
 import { openLocalFile } from '../../cluster/link/send-file.js';
 import { openMaintenanceContext } from '../../cluster/record/open-maintenance.js';
@@ -54,7 +54,9 @@ export async function previewUpgrade(
     failures: observed.connections.failures.filter(isMember),
   };
   if (install === undefined || connections.links.length === 0) return { warnings: [] };
-  const installations = (await queryAgents(connections, (link) => link.call('install.look', {}))).responded;
+  const installations = await requireAnswers(connections.links, 'the installed etcd', (link) =>
+    link.call('install.look', {}),
+  );
   const installed = installations.flatMap(({ value: { etcd } }) =>
     etcd.kind === 'found' ? [etcd.version] : [],
   );

@@ -2,11 +2,13 @@
  * Keeps a rolling change from stopping an application on every host. The units that depend on etcd must run again on one
  * host before etcd is stopped on the next.
  */
+
 import type { Clock } from '@etcd-agent/platform';
 import { type DependentUnitView, dependentStartMsMax } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { system } from '../../base/system.js';
+import { requireAnswers } from '../../cluster/agents/optional-query.js';
 import { describeFailedUnitRestart } from '../../cluster/agents/plan/dependents.js';
 import { withAgent } from '../../cluster/agents/query-agents.js';
 import { dependentUnitsOn, queryDependentUnits } from '../../cluster/agents/query-dependents.js';
@@ -28,7 +30,7 @@ export async function createDependentUnitGate(
   { stateDir, progress }: Pick<CommandContext, 'stateDir' | 'progress'>,
   links: readonly NodeLink[],
 ): Promise<DependentUnitGate> {
-  const dependents = await queryDependentUnits(links);
+  const dependents = await queryDependentUnits(links, requireAnswers);
   const restarted: string[] = [];
 
   async function wait(node: string, isEarlierStop: boolean): Promise<void> {

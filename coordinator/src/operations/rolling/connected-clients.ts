@@ -2,9 +2,9 @@
  * Finds the applications connected to a member that is being removed or moved, and lists the endpoints they should use
  * afterward.
  */
+
 import type { DnsReport, PlaintextConnections } from '@etcd-agent/protocol';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { queryAgents } from '../../cluster/agents/query-agents.js';
+import { collectAnswers } from '../../cluster/agents/optional-query.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
 import { resolvedAddresses } from '../../cluster/preflight/check-dns.js';
 import { resolveNodeHostnames } from '../../cluster/preflight/resolve-names.js';
@@ -34,7 +34,7 @@ export async function listConnectedClients(
   if (queried.length === 0) return [];
   const samples = [await sampleSockets(links), await sampleSockets(links)] as const;
   const unreported = nodeAddresses.filter(({ name }) => !samples[1].has(name));
-  const { responded } = await queryAgents({ links: queried, failures: [] }, async (link) => {
+  const responded = await collectAnswers(queried, 'the connected clients', async (link) => {
     const { name } = link.nodeAddress;
     const dns =
       unreported.length === 0 ? undefined : (await resolveNodeHostnames([link], nodeAddresses))[0]?.report;
@@ -48,10 +48,10 @@ export async function listConnectedClients(
 }
 
 async function sampleSockets(links: AgentConnections['links']): Promise<Sample> {
-  const { responded } = await queryAgents({ links, failures: [] }, (link) =>
-    ignoreUnknownMethod(link.call('etcd.connections', {})),
+  const responded = await collectAnswers(links, "etcd's connections", (link) =>
+    link.call('etcd.connections', {}),
   );
-  return new Map(responded.flatMap(({ nodeAddress, value }) => (value ? [[nodeAddress.name, value]] : [])));
+  return new Map(responded.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
 }
 
 /**

@@ -4,7 +4,7 @@
  * updated, so that the rollout can be resumed and other commands do not revert it.
  */
 
-import { queryAgents } from '../../cluster/agents/query-agents.js';
+import { requireAnswers } from '../../cluster/agents/optional-query.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
 import type { MemberState } from '../../cluster/members/plan/member-states.js';
 import { saveClusterRecord } from '../../cluster/record/cluster-record.js';
@@ -106,7 +106,7 @@ export async function nodesWithUndeliveredUpdate(
   { rollout = [] }: MaintenanceContext['record'],
   { links }: AgentConnections,
 ): Promise<string[]> {
-  const { responded } = await queryAgents({ links, failures: [] }, async (link) => {
+  const responded = await requireAnswers(links, 'the member configuration', async (link) => {
     const recorded = rollout.find(({ node }) => node === link.nodeAddress.name);
     if (recorded === undefined) return false;
     const { spec } = await link.call('spec.get', {});

@@ -3,7 +3,7 @@
 import { quotaFullRatio } from '@etcd-agent/etcd';
 import { observeUntil } from '@etcd-agent/platform';
 import { system } from '../../base/system.js';
-import { agentFeatureLevels, queryAgents } from '../../cluster/agents/query-agents.js';
+import { agentFeatureLevel, queryAgents } from '../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { observeMembers } from '../../cluster/members/observe-members.js';
@@ -40,12 +40,13 @@ async function observeOnce(
   quotaBytes: number,
 ): Promise<RestartFacts> {
   const observing = observeForQuota(maintenance, quotaBytes);
-  const [state, levels, { responded, unreachable }] = await Promise.all([
+  const [state, { responded, unreachable }] = await Promise.all([
     observing,
-    agentFeatureLevels(connections),
-    queryAgents(connections, (link) => agentFacts(link, observing)),
+    // An agent whose level is unknown counts as unreachable, so that it passes no check of its capabilities.
+    queryAgents(connections, (link) => Promise.all([agentFacts(link, observing), agentFeatureLevel(link)])),
   ]);
-  const agents = new Map(responded.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
+  const agents = new Map(responded.map(({ nodeAddress, value: [facts] }) => [nodeAddress.name, facts]));
+  const levels = new Map(responded.map(({ nodeAddress, value: [, level] }) => [nodeAddress.name, level]));
   return { state, levels, unreachable, agents };
 }
 

@@ -1,7 +1,9 @@
 /** Reboots a host, for example after OS updates, and waits until its member is serving again. */
-import { observeUntil } from '@etcd-agent/platform';
+import { ignoreErrors, observeUntil } from '@etcd-agent/platform';
+import { Fault, LinkError } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
+import { requireAnswers } from '../../cluster/agents/optional-query.js';
 import { withAgent, withAgents } from '../../cluster/agents/query-agents.js';
 import type { ClusterState } from '../../cluster/members/plan/member-states.js';
 import type { Cluster } from '../../cluster/record/open-cluster.js';
@@ -29,8 +31,11 @@ export async function rebootHost(cluster: Cluster, options: RestartMemberOptions
       found?.call('node.observe', { etcd: 'leave' }),
     )
       .then((observation) => observation?.agent.startedAt)
-      .catch(() => undefined);
-  const before = await agentStart();
+      .catch(ignoreErrors(Failure, Fault, LinkError));
+  const [first] = await requireAnswers([link], "the agent's start time", ({ call }) =>
+    call('node.observe', { etcd: 'leave' }),
+  );
+  const before = first?.value.agent.startedAt;
   await requestMemberRestart(options, true);
   await waitForHostReboot({ member, observe, clock, agentStart, before });
   return withAgent(cluster, nodeAddress, (reopened) => waitUntilServing({ ...options, link: reopened }));

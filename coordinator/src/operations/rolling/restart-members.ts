@@ -13,7 +13,8 @@ import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { system } from '../../base/system.js';
-import { agentFeatureLevel, agentFeatureLevels } from '../../cluster/agents/query-agents.js';
+import { queryOptional } from '../../cluster/agents/optional-query.js';
+import { agentFeatureLevel } from '../../cluster/agents/query-agents.js';
 import { queryLatencies } from '../../cluster/agents/query-latencies.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
 import { toNodeFailure } from '../../cluster/link/dial-error.js';
@@ -201,7 +202,8 @@ class Rollout {
       if (topology === undefined || !isRejected || !members[0]!.healthy) throw error;
       // Do not roll back if the agent is unreachable. It may already have the new spec, in which case the member would
       // start at the new address while the rolled-back state directory listed only the old one.
-      if (!(await agentFeatureLevels(connections)).has(members[0]!.node)) throw error;
+      const link = connections.links.find(({ nodeAddress }) => nodeAddress.name === members[0]!.node);
+      if (link === undefined || (await queryOptional(link, agentFeatureLevel)).kind === 'failed') throw error;
       await rollBackMemberUpdate(before, connections);
       await this.reload();
       // If this command is being resumed, the stored state still contains the rejected peer URL. Get the last working

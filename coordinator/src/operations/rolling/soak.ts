@@ -2,14 +2,17 @@
  * Monitors the cluster after the first member (the canary) is updated, to catch a bad change before it reaches the
  * other members.
  */
+
 import { type Clock, observeUntil } from '@etcd-agent/platform';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
+import { queryOptional, requireAnswers, unreadText } from '../../cluster/agents/optional-query.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { ClusterState } from '../../cluster/members/plan/member-states.js';
 import { disruptionBlockers } from './plan/next-member.js';
 
 const pollMs = 2_000;
+const processSubject = "the canary's process ID";
 /** How long a problem must persist before the canary is considered to have failed. This allows for brief slowdowns. */
 const problemMsMax = 10_000;
 
@@ -21,18 +24,16 @@ export async function watchCanary(
   link: NodeLink,
   observe: () => Promise<ClusterState>,
 ): Promise<() => Promise<string[]>> {
-  const service = () =>
-    link.call('node.observe', { etcd: 'leave' }).then(
-      (observation) => observation.service,
-      () => undefined,
-    );
-  const first = await service();
+  const { name } = link.nodeAddress;
+  const readPid = async ({ call }: NodeLink) => (await call('node.observe', { etcd: 'leave' })).service.pid;
+  const [first] = await requireAnswers([link], processSubject, readPid);
   return async () => {
-    const now = await service();
-    const hasExited = first !== undefined && now !== undefined && now.pid !== first.pid;
+    const now = await queryOptional(link, readPid);
+    const hasExited = now.kind === 'answered' && now.value !== first?.value;
     return [
       ...disruptionBlockers(await observe()),
-      ...(hasExited ? [`${link.nodeAddress.name}: etcd has exited`] : []),
+      ...(hasExited ? [`${name}: etcd has exited`] : []),
+      ...(now.kind === 'failed' ? [unreadText(processSubject, name, now.failure)] : []),
     ];
   };
 }

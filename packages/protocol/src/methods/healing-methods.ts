@@ -80,7 +80,11 @@ export const healingMethods = defineMethods({
   'outages.list': {
     roles: ['coordinator'],
     params: z.strictObject({ forMs: z.number().min(0) }),
-    result: z.object({ reports: z.array(outageReportSchema).max(outageReportsMax) }),
+    result: z.object({
+      reports: z.array(outageReportSchema).max(outageReportsMax),
+      /** The unreadable lines of that period in the event log. Omitted if there are none. */
+      damagedLines: z.int().min(1).exactOptional(),
+    }),
   },
   /** Attributes the stops and elections of the next `forMs` to the command `what`, which interrupts members. */
   'outages.expect': {

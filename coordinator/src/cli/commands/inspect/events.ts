@@ -24,17 +24,20 @@ export async function eventsHandler(
   { follow, format, ...query }: CliOptions<'events'>,
 ): Promise<CommandView> {
   if (follow) return followEvents(stateDir, query, format);
-  const { shown, answers } = await queryEvents(stateDir, query);
+  const { shown, answers, history } = await queryEvents(stateDir, query);
+  const exit = exitCodeForResponses(answers);
   return {
     document: {
       kind: 'Events',
       events: shown,
       silent: failedAgentsDocument(answers.unreachable),
+      warnings: history.warnings,
     },
     table: shown.length === 0 ? '' : eventTable(shown),
-    exit: exitCodeForResponses(answers),
+    exit: exit === 'ok' && history.hasFailedQuery ? 'degraded' : exit,
     notes: [
       ...failedAgentNotes(answers.unreachable),
+      ...history.warnings.map((warning) => `warning: ${warning}`),
       ...(shown.length === 0 ? ['no events'] : []),
       ...answers.responded.flatMap(({ nodeAddress, value }) =>
         postponedHealingNotes(nodeAddress.name, value),

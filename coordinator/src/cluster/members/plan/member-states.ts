@@ -26,6 +26,8 @@ export interface MemberState {
   readonly usedBytes?: number | undefined;
   /** The database quota that the running etcd process enforces, if it reports one. */
   readonly quotaBytes?: number | undefined;
+  /** Set if `quotaBytes` is missing although it was requested. */
+  readonly isQuotaUnknown?: boolean;
   readonly appliedIndex?: string;
 }
 

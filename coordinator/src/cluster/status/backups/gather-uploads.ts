@@ -1,15 +1,19 @@
 /** Collects the input for `uploadedSnapshots`. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { modifiedAt } from '@etcd-agent/platform';
 import type { PeerView, S3Settings } from '@etcd-agent/protocol';
 import type { ClusterRecord } from '../../../store/state/records.js';
-import { queryAgents, withAgents } from '../../agents/query-agents.js';
+import { queryOptional } from '../../agents/optional-query.js';
+import { withAgents } from '../../agents/query-agents.js';
 import { readNewestEvents } from '../../events/read-events.js';
+import type { AgentConnections } from '../../link/connect.js';
 import type { NodeLink } from '../../link/dial-node.js';
 import { desiredNodes } from '../../record/bootstrapped-record.js';
 import type { Cluster } from '../../record/open-cluster.js';
 import { secretDigest } from '../../secrets/agent-secrets.js';
 import { readUploadConfig, s3UploadSecret } from '../../secrets/configure-uploads.js';
+import type { UnreadFact } from '../unread.js';
 import {
   agentMissedRestore,
   newestSnapshot,
@@ -20,13 +24,8 @@ import {
 } from './scheduled-snapshots.js';
 import type { AgentUploads, UploadFacts } from './uploaded-snapshots.js';
 
-/** Returns undefined if the agent does not answer. */
-export async function queryAgentUploads(
-  link: NodeLink,
-  settings: S3Settings,
-): Promise<AgentUploads | undefined> {
-  const status = await link.call('s3.status', {}).catch(() => undefined);
-  if (status === undefined) return undefined;
+export async function queryAgentUploads(link: NodeLink, settings: S3Settings): Promise<AgentUploads> {
+  const status = await link.call('s3.status', {});
   const node = link.nodeAddress.name;
   if (!isDeepStrictEqual(status.config?.settings, settings))
     return { node, isConfigured: false, newest: null, failure: null };
@@ -83,7 +82,7 @@ export async function gatherSnapshotScheduleHistory(
   cluster: Cluster,
   record: ClusterRecord | undefined,
   views: readonly PeerView[],
-): Promise<SnapshotScheduleHistory | undefined> {
+): Promise<(SnapshotScheduleHistory & { readonly unread: readonly UnreadFact[] }) | undefined> {
   if (record?.completedAt === undefined || record.underWay !== undefined) return undefined;
   if (record.adoption?.stage === 'taking') return undefined;
   const clusterAgeMs = Math.abs(
@@ -98,17 +97,27 @@ export async function gatherSnapshotScheduleHistory(
   const isAwaited = settings !== undefined && newest === null && (isComplete || wasClusterRestored(record));
   if (!isAwaited && withoutSnapshotMs <= snapshotGraceMs(settings)) return undefined;
 
-  const { responded } = await withAgents(
-    cluster,
-    responding,
-    (connections) => queryAgents(connections, (link) => readScheduleEvents(link, withoutSnapshotMs)),
-    true,
-  );
+  const agents: SnapshotScheduleHistory['agents'][number][] = [];
+  const unread: UnreadFact[] = [];
+  const read = async (link: NodeLink): Promise<void> => {
+    const node = link.nodeAddress.name;
+    const result = await queryOptional(link, () => readScheduleEvents(link, withoutSnapshotMs));
+    if (result.kind === 'answered') agents.push({ node, events: result.value });
+    if (result.kind === 'failed')
+      unread.push({ fact: 'scheduleHistory', node, why: result.failure.parts.what });
+  };
+  const readAll = async ({ links, failures }: AgentConnections): Promise<void> => {
+    for (const { nodeAddress, failure } of failures)
+      unread.push({ fact: 'scheduleHistory', node: nodeAddress.name, why: failure.parts.what });
+    await Promise.all(links.map(read));
+  };
+  await withAgents(cluster, responding, readAll, true);
   return {
     unchangedMs: await unchangedMs(cluster),
     isRestored: wasClusterRestored(record),
     isComplete,
-    agents: responded.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, events: value })),
+    agents: responding.flatMap(({ name }) => agents.filter(({ node }) => node === name)),
+    unread,
   };
 }
 

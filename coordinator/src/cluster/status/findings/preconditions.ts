@@ -8,6 +8,7 @@ import { type ClusterSummary, isPartlyAdopted } from '../cluster-summary.js';
 import { advisedActions, coordinatorAction } from './actions.js';
 import { outageSeverity } from './outage.js';
 import type { ClusterProblem } from './problem-ids.js';
+import { disputedQuorumProblem } from './unread.js';
 
 /** @param hosts the unreachable agents, which most of the remedies need */
 export function findPrecondition(
@@ -17,6 +18,7 @@ export function findPrecondition(
   const { facts, record, trust, availability } = summary;
   if (record !== undefined && facts.stateDir?.isRebuilding) return [unfinishedRebuild(summary)];
   if (trust.stateOutdated) return [outdatedCa(summary)];
+  if (summary.isQuorumDisputed) return [disputedQuorumProblem(summary)];
   // The hosts may only have moved, unless the agents' newer addresses show no quorum either.
   if (facts.stale !== undefined)
     return [...(availability === 'noQuorum' ? hosts : []), staleState(facts.stale)];

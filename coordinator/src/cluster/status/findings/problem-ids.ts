@@ -16,6 +16,8 @@ export const coordinatorProblemIds = [
   'memberUnhealthy',
   'nodeUnconfigured',
   'writesFail',
+  'quorumDisputed',
+  'queryFailed',
   'quotaMissed',
   'changeMissed',
   'notBootstrapped',

@@ -1,15 +1,9 @@
-/** Collects the status of the certificates and CA keys that adoption left on the hosts. */
+/** Recognizes the certificates that adoption left on the hosts. */
 
 import { certificateSha256 } from '@etcd-agent/pki';
 import { caNames } from '@etcd-agent/protocol';
 import type { AdoptedPki } from '../../../store/ca/adopted.js';
-import type { NodeLink } from '../../link/dial-node.js';
 import type { HashedCertificate } from './trust.js';
-
-/** Best effort: an agent that is too old or fails reports no files. */
-export async function queryCaKeyFiles(link: NodeLink): Promise<readonly string[]> {
-  return (await link.call('pki.caKeyFiles', {}).catch(() => undefined))?.paths ?? [];
-}
 
 /** Marks the certificates that `certs renew` cannot replace, with the topology key that keeps them in use. */
 export function markAdoptedCertificate(

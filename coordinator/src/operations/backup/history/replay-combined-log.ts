@@ -4,7 +4,7 @@ import type { salvage } from '@etcd-agent/etcd';
 import { type AgentMethods, isArchiveDegraded, type RpcResult } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { queryAgents } from '../../../cluster/agents/query-agents.js';
+import { collectAnswers } from '../../../cluster/agents/optional-query.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { forgetOnHost, salvageOnHosts } from '../salvage/salvage-on-hosts.js';
 import { type HostSurvey, surveyHosts } from '../salvage/survey-hosts.js';
@@ -68,7 +68,9 @@ export async function surveyBeyondBucket(
   history: string,
   lastIndex: number,
 ): Promise<HostSurvey | undefined> {
-  const { responded } = await queryAgents({ links, failures: [] }, (link) => link.call('peer.archive', {}));
+  const responded = await collectAnswers(links, 'the state of the log archive', (link) =>
+    link.call('peer.archive', {}),
+  );
   const isUploading = responded.some(
     ({ value: { archive } }) =>
       archive?.history === history &&

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import { etcdTuningOf } from '../../../store/topology/schema/etcd-settings.js';
 import { runningCluster, topologyOf } from '../../../testing/running-cluster.js';
 import { threeNodeTopology } from '../../../testing/topologies.js';
@@ -54,4 +55,16 @@ it('the settings of an interrupted apply are reverted only during NOSPACE', asyn
   await expect(plan()).rejects.toThrow('an interrupted apply');
   cluster.raise('NOSPACE');
   expect(await plan()).toMatchObject({ kind: 'planned' });
+});
+
+it('a member whose quota cannot be read is restarted', async () => {
+  const cluster = await runningCluster();
+  await cluster.state.write(`${threeNodeTopology}etcd: { quotaBackendBytes: ${2 * GiB} }\n`, 'cluster.yaml');
+  const { getText } = etcdNetwork;
+  etcdNetwork.getText = (url, ...rest) =>
+    url.startsWith(cluster.node('n1').clientURL)
+      ? Promise.reject(new Error('timeout'))
+      : getText(url, ...rest);
+  await cluster.run(quotaChange(cluster.context, 2 * GiB));
+  expect(cluster.history).toEqual(['restart n1']);
 });

@@ -48,10 +48,10 @@ export function quotaChange(context: CommandContext, bytes: number): ApplyChange
       // `apply` reads the running quota only from members that are nearly full.
       const { members } = await (await openMaintenanceContext(context.stateDir)).observe();
       const { state } = observed.live!;
-      const withQuotas = state.members.map((member) => ({
-        ...member,
-        quotaBytes: members.find(({ node }) => node === member.node)?.quotaBytes,
-      }));
+      const withQuotas = state.members.map((member) => {
+        const { quotaBytes, isQuotaUnknown = false } = members.find(({ node }) => node === member.node) ?? {};
+        return { ...member, quotaBytes, isQuotaUnknown };
+      });
       return { ...observed, live: { ...observed.live!, state: { ...state, members: withQuotas } } };
     },
     plan(observed) {

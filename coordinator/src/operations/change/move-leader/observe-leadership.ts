@@ -2,8 +2,10 @@
  * Reads the state that a leadership transfer depends on. Each member answers these requests from its own state, so
  * unlike linearizable reads, they do not wait for a slow leader. `withRead` also times such a read, which may fail.
  */
-import { connectMemberClient, EtcdError } from '@etcd-agent/etcd';
-import { openGrpcClient } from '@etcd-agent/platform';
+
+import { type connectMemberClient, EtcdError } from '@etcd-agent/etcd';
+import { ignoreErrors, openGrpcClient } from '@etcd-agent/platform';
+import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import type { AdminCredentials } from '../../../cluster/members/probe-members.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import type { MemberLeadershipView } from './plan/plan-move-leader.js';
@@ -33,8 +35,11 @@ async function viewAt(
   credentials: AdminCredentials,
   withRead: boolean,
 ): Promise<MemberLeadershipView> {
-  const client = connectMemberClient({ endpoint, ...credentials, deadlineMs: callMsMax }, openGrpcClient);
-  const read = withRead ? client.linearizableRead().catch(() => undefined) : undefined;
+  const client = etcdNetwork.connectReader(
+    { endpoint, ...credentials, deadlineMs: callMsMax },
+    openGrpcClient,
+  );
+  const read = withRead ? client.linearizableRead().catch(ignoreErrors(EtcdError)) : undefined;
   try {
     const status = await client.status();
     // A learner rejects this request.
@@ -52,7 +57,13 @@ async function viewAt(
   }
 }
 
-/** The request goes through raft, so it times out if the leader is very slow. */
+/** The request goes through raft, so it times out if the leader is very slow. Throws EtcdError after a second failure. */
 async function alarmTypes(client: ReturnType<typeof connectMemberClient>): Promise<string[]> {
-  return (await client.alarms().catch(() => [])).map(({ type }) => type);
+  const alarms = await client
+    .alarms()
+    .catch(() => client.alarms())
+    .catch((error: EtcdError) => {
+      throw new EtcdError(error.kind, client.endpoint, `cannot list the alarms: ${error.reason}`, error);
+    });
+  return alarms.map(({ type }) => type);
 }

@@ -4,7 +4,7 @@ import { EtcdError, type EtcdVersion, featuresOf } from '@etcd-agent/etcd';
 import { withoutForeignClusters } from '@etcd-agent/protocol';
 import type { Failure } from '../../../base/failure.js';
 import { system } from '../../../base/system.js';
-import { queryAgents } from '../../../cluster/agents/query-agents.js';
+import { collectAnswers, requireAnswers } from '../../../cluster/agents/optional-query.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { SlowAgentFailure, toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
@@ -70,9 +70,7 @@ export async function observeUnmanagedData(
     (node) => node.kind === 'linked' && (node.data.kind !== 'ours' || node.revision === undefined),
   );
   const queried = links.filter(({ nodeAddress }) => suspects.some(({ name }) => name === nodeAddress.name));
-  const { responded } = await queryAgents({ links: queried, failures: [] }, (link) =>
-    link.call('disk.report', {}),
-  );
+  const responded = await requireAnswers(queried, 'the disk report', (link) => link.call('disk.report', {}));
   return responded.flatMap(({ value }) => findUnmanagedData(value, record));
 }
 
@@ -167,7 +165,7 @@ export async function observeRevisions(
 ): Promise<RevisionHistory> {
   const reported = await revisionsOf(cluster);
   const links = connections.links.filter(({ nodeAddress }) => !reported.has(nodeAddress.name));
-  const { responded } = await queryAgents({ links, failures: [] }, (link) => link.call('disk.report', {}));
+  const responded = await collectAnswers(links, 'the disk report', (link) => link.call('disk.report', {}));
   const onDisk = responded.flatMap(({ value: { data } }) => {
     if (data.kind !== 'wal' || data.database.kind !== 'read') return [];
     const { revision, consistentIndex } = data.database;

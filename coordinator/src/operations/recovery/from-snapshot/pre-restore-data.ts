@@ -1,11 +1,10 @@
 /** The source of `restore undo`: the data that a restore moved aside. */
 
 import type { EtcdVersion } from '@etcd-agent/etcd';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { queryAgents } from '../../../cluster/agents/query-agents.js';
+import { requireAnswers } from '../../../cluster/agents/optional-query.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { readRecoveryGrade } from '../../../store/state/recovery-files.js';
 import { hostedSource } from '../../backup/snapshots/sources/snapshot-source.js';
@@ -135,10 +134,10 @@ async function refuseUndoOfSalvage({ cluster, record, of }: RestoreUndoTarget): 
 }
 
 async function wasDisputed({ connections, facts }: RestoreUndoTarget): Promise<boolean> {
-  const { responded } = await queryAgents(connections, (link) =>
-    ignoreUnknownMethod(link.call('heal.dispute', {})),
+  const responded = await requireAnswers(connections.links, 'whether the data was disputed', (link) =>
+    link.call('heal.dispute', {}),
   );
-  return responded.some(({ value }) => value?.clusterId === facts.previous.clusterId);
+  return responded.some(({ value }) => value.clusterId === facts.previous.clusterId);
 }
 
 /** Plans the restore of the previous data's snapshot. */

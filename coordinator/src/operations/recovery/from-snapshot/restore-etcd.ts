@@ -3,8 +3,9 @@
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import { hasCapability } from '@etcd-agent/protocol';
 import type { Progress } from '../../../base/progress.js';
+import { requireAnswers } from '../../../cluster/agents/optional-query.js';
 import { requireCapability } from '../../../cluster/agents/plan/require-agents.js';
-import { agentFeatureLevels, queryAgents } from '../../../cluster/agents/query-agents.js';
+import { agentFeatureLevels } from '../../../cluster/agents/query-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { ClusterRecord, EtcdBinaries } from '../../../store/state/records.js';
@@ -26,7 +27,9 @@ export async function observeRestoreEtcd(
   progress: Progress,
 ): Promise<RestoreEtcdChoice> {
   const connections = { links, failures: [] };
-  const { responded } = await queryAgents(connections, (link) => link.call('install.look', {}));
+  const responded = await requireAnswers(connections.links, 'the installed etcd', (link) =>
+    link.call('install.look', {}),
+  );
   const installed = responded.flatMap(({ nodeAddress, value: { etcd, installed: file } }) => {
     const version = etcd.kind === 'found' ? parseEtcdVersion(etcd.version) : undefined;
     return version === undefined

@@ -1,7 +1,7 @@
 /** Checks whether the members' logs have forked, in which case starting them keeps the writes of only one side. */
 
 import { historyIdOf } from '@etcd-agent/protocol';
-import { queryAgents } from '../../../cluster/agents/query-agents.js';
+import { requireAnswers } from '../../../cluster/agents/optional-query.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { surveyHosts } from '../../backup/salvage/survey-hosts.js';
 import type { RecoveryContext } from './observe.js';
@@ -15,7 +15,7 @@ export async function findFork(
   links: readonly NodeLink[],
   disks: RecoveryInputs,
 ): Promise<string | undefined> {
-  const { responded } = await queryAgents({ links, failures: [] }, (link) => link.call('heal.status', {}));
+  const responded = await requireAnswers(links, 'the healing status', (link) => link.call('heal.status', {}));
   const witness = responded.find(({ value }) => value.waiting.some(({ rule }) => rule === 'writesLost'));
   if (witness !== undefined)
     return `${witness.nodeAddress.name} has committed writes that other members lack`;

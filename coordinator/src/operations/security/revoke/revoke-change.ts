@@ -1,15 +1,13 @@
 /** Implements `coordinator certs revoke`. */
+
 import { serialsOf } from '@etcd-agent/pki';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import {
-  type FailedAgent,
-  ignoreRemovedNodeFailures,
-  queryAgents,
-} from '../../../cluster/agents/query-agents.js';
+import { collectAnswers } from '../../../cluster/agents/optional-query.js';
+import { type FailedAgent, ignoreRemovedNodeFailures } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { probeCluster } from '../../../cluster/members/probe-members.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
@@ -85,13 +83,14 @@ export function revokeCertificatesChange(
       const missed = await operation.step('update the revocation lists', () =>
         (isMonitor ? syncRevocations : enforceRevocations)(state, connections.links),
       );
-      const { responded } = await queryAgents(
-        connections,
+      const responded = await collectAnswers(
+        connections.links,
+        'whether etcd uses the revocation lists',
         async (link) => isMonitor === true && runsWithoutCrls(link),
       );
       return {
         missed: [...connections.failures, ...missed],
-        pending: responded.filter(({ value }) => value).map(({ nodeAddress }) => nodeAddress.name),
+        pending: responded.filter(({ value }) => value === true).map(({ nodeAddress }) => nodeAddress.name),
       };
     },
     audit: ({ missed }) => ({ after: { missed: missed.map(({ nodeAddress }) => nodeAddress.name) } }),
@@ -104,7 +103,7 @@ async function observe(scope: ResourceScope, cluster: Cluster, target: RevokeTar
   // Also send the revocation lists to removed nodes, because `member replace` can add them back to the cluster.
   const connections = ignoreRemovedNodeFailures(await scope.agents(cluster, nodeAddresses), record);
   const nodes = nodeAddresses.map(({ name }) => name).filter((name) => !record.unwanted.includes(name));
-  const { responded } = await queryAgents(connections, (link) =>
+  const responded = await collectAnswers(connections.links, 'the revocation lists', (link) =>
     ignoreUnknownMethod(link.call('pki.revocations', {})),
   );
   const older = nodes.filter((node) =>

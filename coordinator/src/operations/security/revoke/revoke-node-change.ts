@@ -1,8 +1,10 @@
 /** Implements `coordinator certs revoke node/NODE`. After an interruption, the next run replaces the keys again. */
+
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
+import { collectAnswers } from '../../../cluster/agents/optional-query.js';
 import {
-  agentFeatureLevels,
+  agentFeatureLevel,
   type FailedAgent,
   ignoreRemovedNodeFailures,
 } from '../../../cluster/agents/query-agents.js';
@@ -58,12 +60,18 @@ export function revokeNodeChange(
       nodeAddressOf(cluster, node, 'certs revoke node/');
       const record = await requireBootstrappedRecord(cluster);
       const connections = ignoreRemovedNodeFailures(await scope.agents(cluster, nodeAddresses), record);
+      // A compromised node must not be able to prevent its revocation.
+      const [answer] = await collectAnswers(
+        restrictToNodes(connections, [node]).links,
+        'the feature level',
+        agentFeatureLevel,
+      );
       const adopted = (await readAdoptedPki(state))?.nodes.find((each) => each.node === node);
       return {
         cluster,
         record,
         connections,
-        level: (await agentFeatureLevels(restrictToNodes(connections, [node]))).get(node),
+        level: answer?.value,
         rotation: await readRotation(state),
         ledger: await readLedger(state),
         adoptedSerials: [adopted?.etcd, adopted?.peer].flatMap((each) => each?.serials[0] ?? []),

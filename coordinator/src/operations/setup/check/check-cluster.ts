@@ -4,7 +4,7 @@ import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { ExitCodeName } from '../../../base/failure.js';
-import { queryAgents } from '../../../cluster/agents/query-agents.js';
+import { collectAnswers } from '../../../cluster/agents/optional-query.js';
 import { queryDependentUnits } from '../../../cluster/agents/query-dependents.js';
 import { connectToNodes } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
@@ -69,12 +69,13 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
     // A host check would wait for a stalled disk.
     const stalled = diagnosis.problems.find(({ id }) => id === 'diskStalled')?.nodes ?? [];
     const links = connections.links.filter(({ nodeAddress }) => !stalled.includes(nodeAddress.name));
-    const usable = { links, failures: [] };
     const reports =
       links.length === 0 ? [] : await progress.phase('Check', () => runPreflight(links, topology));
     const decisions = await decide(state, links, topology.etcd.install);
-    const { responded: configs } = await queryAgents(usable, checkAgentConfig);
-    const { responded: disks } = await queryAgents(usable, (link) => checkDiskCapacity(link, topology));
+    const configs = await collectAnswers(links, "the agent's configuration", checkAgentConfig);
+    const disks = await collectAnswers(links, 'the disk capacity', (link) =>
+      checkDiskCapacity(link, topology),
+    );
     const ready = reports
       .filter(({ facts }) => facts.snapshots?.kind === 'ready')
       .map(({ nodeAddress }) => nodeAddress.name);

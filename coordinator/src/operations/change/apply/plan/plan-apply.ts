@@ -106,8 +106,11 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const setsQuota = request.setsQuota === true;
   const bypassed = bypassedNodes(live, setsQuota && quotaBytes >= effectiveQuota(cluster.topology.etcd));
   const present = staying.filter((node) => !bypassed.includes(node));
+  // An unknown quota counts as different, because a refusal would block the cure for NOSPACE.
   const runsOtherQuota = (name: string) =>
-    live.state.members.some((each) => each.node === name && (each.quotaBytes ?? quotaBytes) !== quotaBytes);
+    live.state.members.some(
+      (each) => each.node === name && (each.isQuotaUnknown || (each.quotaBytes ?? quotaBytes) !== quotaBytes),
+    );
   const differing = present.filter(
     (node) =>
       (setsQuota && runsOtherQuota(node)) ||

@@ -243,7 +243,10 @@ export class OperationRun implements Outage {
       // Data with authentication disabled may lack the user.
       await ensureEtcdLogin(cluster.state, cluster.topology, this.links);
       const { record, missed } = await publishSpecs(cluster, withOperationCleared(this.record), connections);
-      const authDrift = await detectAuthDrift(cluster, record, { confirmIfSame: true });
+      const drift = await detectAuthDrift(cluster, record, { confirmIfSame: true });
+      if (drift === 'unknown')
+        showNotice('warning: cannot read the authentication settings, which may have changed');
+      const authDrift = drift === 'unknown' ? undefined : drift;
       return { operation: this.description, record, observation, missed, authDrift };
     });
   }

@@ -1,0 +1,34 @@
+/** `status` on a host that stalls, which makes its deadlines expire while the cluster serves. */
+import { expect, onTestFinished, test } from 'vitest';
+import { describeOutcome, rotatingEtcdVersion } from '../support/index.js';
+import { sleep } from '../support/wait.js';
+import { HealingWorld } from '../worlds/loopback/healing-world.js';
+
+test('status that is suspended for 6 s at any point reports neither a lost quorum nor failed writes', async () => {
+  const world = await HealingWorld.start({ version: rotatingEtcdVersion('3.6.18') });
+  onTestFinished(() => world.close());
+  const { cluster } = world;
+  const startedMs = performance.now();
+  await cluster.must(['status']);
+  const durationMs = performance.now() - startedMs;
+
+  // One command runs at a time, so that each is stopped at a later point of its run.
+  const stopped = [];
+  for (let part = 20; part < 100; part += 4) {
+    const status = cluster.startCoordinator(['status', '-o', 'json']);
+    await sleep((durationMs * part) / 100);
+    status.kill('SIGSTOP');
+    stopped.push(status);
+  }
+  await sleep(6_000);
+  for (const status of stopped) {
+    status.kill('SIGCONT');
+    const outcome = await status.ended;
+    expect(['serving', 'degraded', 'unknown'], describeOutcome(outcome)).toContain(
+      JSON.parse(outcome.stdout).verdict,
+    );
+    process.stderr.write(
+      `${outcome.code} ${JSON.parse(outcome.stdout).problems.map((each: { id: string }) => each.id)}\n`,
+    );
+  }
+});
