@@ -197,6 +197,12 @@ export const refusalAdvice = {
   otherState: () => ({
     next: `use the state directory that manages this cluster, or ${importStateAdvice}\n${noStateExportAdvice}`,
   }),
+  hostReused: ({ node }: AdviceContext) => ({
+    next: `if the host was reused: ${coordinator()} member remove ${node}\nif the address is wrong, correct it in the topology file`,
+  }),
+  hostOfOtherCluster: ({ node }: AdviceContext) => ({
+    next: `a host can run only one member: use another host, or first run member remove ${node} with the other cluster's state directory, and then reset the host as in ${nodeRecipes.clone}`,
+  }),
   stateCaOutdated: () => ({
     cause:
       'the CAs were rotated or renewed from another copy of this state directory, and the CA keys cannot be recovered from the agents',

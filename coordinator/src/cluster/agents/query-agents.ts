@@ -6,7 +6,7 @@ import type { ExitCodeName, Failure } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { type AgentConnections, connectToNodes } from '../link/connect.js';
-import { toNodeFailure } from '../link/dial-error.js';
+import { asHostOfOtherCluster, toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
 import type { ReconnectPolicy } from '../link/reconnect.js';
 import { type Cluster, clusterLinkCredentials } from '../record/open-cluster.js';
@@ -54,7 +54,7 @@ export async function connectToAgents(
 ): Promise<AgentConnections> {
   const { state, topology } = cluster;
   const credentials = await clusterLinkCredentials(cluster);
-  return (cluster.session?.connectToNodes ?? connectToNodes)(nodeAddresses, {
+  const { links, failures } = await (cluster.session?.connectToNodes ?? connectToNodes)(nodeAddresses, {
     state,
     cluster: topology.name,
     credentials,
@@ -62,6 +62,14 @@ export async function connectToAgents(
     mayBeExpired,
     reconnect,
   });
+  if (links.length === 0) return { links, failures };
+  return {
+    links,
+    failures: failures.map(({ nodeAddress, failure }) => ({
+      nodeAddress,
+      failure: asHostOfOtherCluster(nodeAddress.name, failure),
+    })),
+  };
 }
 
 /** Ignores connection failures for removed members, whose hosts may have been decommissioned. */

@@ -143,6 +143,20 @@ function rejectionAdvice({ status, message }: DialError, node: string) {
     : { cause: 'the agent was enrolled from a different state directory', ...refusalAdvice.otherState() };
 }
 
+/**
+ * Corrects the advice for an agent that has another CA, given that other agents accept this state directory. The directory is
+ * then not lost, and adopting that host's cluster would take it from its coordinator.
+ */
+export function asHostOfOtherCluster(node: string, failure: Failure): Failure {
+  const { cause: error, parts } = failure;
+  if (!(error instanceof DialError) || !isCaMismatch(error) || isNotEnrolled(error)) return failure;
+  const isAboutTime =
+    /CERT_(HAS_EXPIRED|NOT_YET_VALID)/.test(error.message) || Math.abs(error.offsetMs ?? 0) >= clockSkewMsMax;
+  if (isAboutTime) return failure;
+  const cause = 'other agents accept this state directory, so the host belongs to another cluster';
+  return new Failure({ ...parts, cause, ...refusalAdvice.hostReused({ node }) }, { cause: error });
+}
+
 /** Until it is enrolled, an agent presents a self-signed certificate. */
 export function isNotEnrolled({ status, code }: DialError): boolean {
   return status === 403 || code === 'DEPTH_ZERO_SELF_SIGNED_CERT' || code === 'INVALID_PURPOSE';

@@ -27,6 +27,12 @@ const member = (clusterId: string) => [
 
 /** Returns the kinds of the planned steps, or the exit status of the refusal. With `addedBy`, returns its advice. */
 function plan(lines: readonly string[], desired: Partial<DesiredHostState> = {}, addedBy?: string) {
+  const result = planOrRefusal(lines, desired, addedBy);
+  if (Array.isArray(result)) return result;
+  return addedBy === undefined ? result.exit : result.next;
+}
+
+function planOrRefusal(lines: readonly string[], desired: Partial<DesiredHostState>, addedBy?: string) {
   const output = [...bare, ...lines].map((line) => `probe ${line}`).join('\n');
   const reading = parseHostProbe(output);
   if (reading.kind !== 'probe') throw new Error(reading.why);
@@ -51,8 +57,7 @@ function plan(lines: readonly string[], desired: Partial<DesiredHostState> = {},
       addedBy,
     }).steps.map(({ kind }) => kind);
   } catch (error) {
-    const { exit, next } = (error as Failure).parts;
-    return addedBy === undefined ? exit : next;
+    return (error as Failure).parts;
   }
 }
 
@@ -64,6 +69,31 @@ it('installs and enrolls a new host, and leaves an existing member unchanged', (
 it('re-enrolls a host that was removed from this cluster, but refuses a member of another cluster with the same names', () => {
   expect(plan(member('aa'))).toEqual(['token', 'answer']);
   expect(plan(member('bb'))).toBe('refused');
+});
+
+it.each([
+  [
+    'is added to a running cluster',
+    { cluster: 'd', node: 'm' },
+    /only one member.* member remove n with the other/,
+  ],
+  ['is added to a running cluster of the same name', {}, /only one member.* member remove n with the other/],
+  ['is named for a new cluster', { cluster: 'd', bootstrapped: false }, /only one member/],
+  ['was a member of this one', { cluster: 'd', node: 'm', enrolled: true }, /reused: .* member remove m/],
+])('does not advise adopting the cluster of a host that %s', (_, desired, next) => {
+  const refusal = planOrRefusal(member('bb'), desired);
+  expect(refusal).toMatchObject({
+    exit: 'refused',
+    what: expect.stringContaining('the host belongs to another cluster: it is enrolled as n in c'),
+    next: expect.stringMatching(next),
+  });
+  expect(refusal).not.toMatchObject({ next: expect.stringContaining('adopt') });
+});
+
+it('allows for a lost state directory if the cluster has the same name and this one has not bootstrapped it', () => {
+  expect(planOrRefusal(member('bb'), { bootstrapped: false })).toMatchObject({
+    next: expect.stringMatching(/a new cluster, a host can run only one member.*adopt the cluster again/s),
+  });
 });
 
 it('refuses a host that runs another etcd', () => {

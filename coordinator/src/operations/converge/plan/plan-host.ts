@@ -49,12 +49,23 @@ export function planHostSetup(facts: HostFacts): HostSetupPlan {
   const identity = status.kind === 'known' ? status.identity : undefined;
   const clusterId = /^probe status .*"clusterId": *"(\w+)"/m.exec(output)?.[1];
   const isKnown = enrolled || (clusterId !== undefined && clusterId === facts.clusterId);
-  if (identity !== undefined && !isKnown && tokenOut === undefined)
-    throw refuse(
-      `the host is enrolled as ${identity.node} in a cluster named ${identity.cluster} that this state directory does not manage`,
-      refusalAdvice.unknownCluster(),
-      refusalAdvice.otherState(),
-    );
+  if (identity !== undefined && tokenOut === undefined) {
+    const hasOtherName = identity.cluster !== desired.cluster;
+    const otherCluster = `the host belongs to another cluster: it is enrolled as ${identity.node} in ${identity.cluster}`;
+    const freeHost = refusalAdvice.hostOfOtherCluster(identity);
+    if (enrolled && hasOtherName && desired.bootstrapped && facts.addedBy === undefined)
+      throw refuse(otherCluster, refusalAdvice.hostReused({ node }));
+    // This cluster's state directory is not lost, so adopting would take the other cluster from its coordinator.
+    if (!isKnown && (hasOtherName || desired.bootstrapped))
+      throw refuse(otherCluster, refusalAdvice.unknownCluster(), freeHost);
+    if (!isKnown)
+      throw refuse(
+        `the host is enrolled as ${identity.node} in a cluster named ${identity.cluster} that this state directory does not manage`,
+        refusalAdvice.unknownCluster(),
+        { next: `if you are creating a new cluster, ${freeHost.next}` },
+        { next: `otherwise, ${refusalAdvice.otherState().next}` },
+      );
+  }
   const runsEtcd = /^probe etcd\.active (active|activating|reloading)\b/m.test(output);
   if (!isKnown && identity === undefined && (runsEtcd || busyPorts.length > 0))
     throw refuse(
