@@ -116,7 +116,30 @@ function defineTests(lab: Lab): void {
     const causes = rows
       .filter(({ evidence }) => evidence?.scope === 'cluster')
       .map(({ evidence }) => evidence?.cause);
-    expect(causes.filter((cause) => cause !== 'unknown')).toEqual(['paused', 'paused', 'disk', 'reboot']);
+    expect(causes.filter((cause) => cause !== 'unknown' && cause !== 'unresponsive')).toEqual([
+      'paused',
+      'paused',
+      'disk',
+      'reboot',
+    ]);
     expect(unseenOutages(lab, world.application, await listedOutages(lab, 0))).toEqual([]);
+  });
+
+  test('a leader that was cut off the network is named as the cause', async () => {
+    const leader = await world.leader();
+    await expectListed(await stage('cut-off', [leader], 12_000), {
+      cause: expect.stringMatching(/^(cutOff|unreachable)$/),
+      causeNodes: [leader.name],
+    });
+  });
+
+  test('two suspended etcd processes are listed as unresponsive', async () => {
+    const row = { scope: 'cluster', cause: 'unresponsive', causeNodes: ['etcd1', 'etcd2'] };
+    await expectListed(await stage('hung', lab.hosts.slice(1), 35_000), row);
+  });
+
+  test('hosts that all lost their addresses say so', async () => {
+    const row = { scope: 'cluster', cause: 'wrongAddress' };
+    await expectListed(await stage('address-lost', lab.hosts, 25_000), row);
   });
 }

@@ -3,6 +3,7 @@ import type { OutageCause } from '@etcd-agent/protocol';
 import { whileFrozen } from '../../hosts/lab/cgroups.js';
 import type { LabHost } from '../../hosts/lab/host.js';
 import type { Lab } from '../../hosts/lab/lab.js';
+import { addAddress, removeAddress } from '../../hosts/lab/network.js';
 import { blockPort, healPartitions, partitionNetwork } from '../../hosts/lab/partition.js';
 import { mainPid } from '../../hosts/lab/services.js';
 import { sleep } from '../../support/wait.js';
@@ -72,10 +73,17 @@ export const outageFaults = {
       await heal(forMs);
     },
   },
-  // Nothing on the host shows why a process does not respond.
-  hung: { causes: ['unknown'], run: onEach((host, forMs) => suspend(host, 'etcd', forMs)) },
+  hung: { causes: ['unresponsive'], run: onEach((host, forMs) => suspend(host, 'etcd', forMs)) },
   'agent-killed': { causes: ['none'], run: onEach(killAgent) },
   'agent-hung': { causes: ['none'], run: onEach((host, forMs) => suspend(host, 'etcd-agent', forMs)) },
+  'address-lost': {
+    causes: ['wrongAddress'],
+    run: onEach(async ({ name }, forMs) => {
+      await removeAddress(name);
+      await sleep(forMs);
+      await addAddress(name);
+    }),
+  },
 } satisfies Record<string, OutageFault>;
 
 export type OutageFaultName = keyof typeof outageFaults;

@@ -7,10 +7,19 @@ export type Report = OutageReport & { readonly by: string };
 
 /** An election makes the followers' reads fail for up to two timeouts. */
 const electionMsMax = 4_500;
+/** An idle agent polls more often than this, so it notices a host that is unreachable for so long. */
+const noticedMsMin = 8_000;
 
-/** @param responding the nodes whose agents could report for themselves */
-export function memberOutages(reports: readonly Report[], responding: readonly string[]): Report[] {
-  const witnesses = reports.filter(({ basis }) => basis === 'witness' || basis === 'minority');
+/**
+ * @param responding the nodes whose agents could report for themselves
+ * @param reporting those of them whose reports are known, even if they have none
+ */
+export function memberOutages(
+  reports: readonly Report[],
+  responding: readonly string[],
+  reporting: readonly string[],
+): Report[] {
+  const witnesses = witnessReports(reports);
   const own = reports
     .filter(
       (report) => report.basis === 'own' || (report.cause === 'paused' && isConfirmedPause(report, reports)),
@@ -26,8 +35,24 @@ export function memberOutages(reports: readonly Report[], responding: readonly s
       : observers.size >= 1 ||
         !about({ ...report, member: report.by }, witnesses).some(({ basis }) => basis === 'witness');
     if (isCredible && about(report, outages).length === 0) outages.push(narrow(report, group));
+    else if (reporting.includes(report.member) && isUnnoticedPause(report, witnesses, outages))
+      outages.push({
+        ...narrow(report, group),
+        detail: 'no outage was recorded there, as when a VM is paused',
+      });
   }
   return outages.filter((report) => !isElectionSymptom(report, outages, reports));
+}
+
+/** The reports that another host was unreachable. */
+export function witnessReports(reports: readonly Report[]): Report[] {
+  return reports.filter(({ basis }) => basis === 'witness' || basis === 'minority');
+}
+
+/** The members that the author of `report` could not reach at that time. */
+export function missedBy(report: Report, witnesses: readonly Report[]): string[] {
+  const concurrent = witnesses.filter((each) => each.by === report.by && mayOverlap(each, report));
+  return [...new Set(concurrent.map(({ member }) => member))];
 }
 
 /** Whether the two can have coincided. */
@@ -65,6 +90,25 @@ function isConfirmedPause(pause: Report, reports: readonly Report[]): boolean {
     new Set(pauses.map(({ member }) => member)).size >= criticalCount(pause) &&
     pauses.some(({ basis }) => basis !== 'agentTimer');
   return isNoticed || (isShared && pause.stillDownMs - pause.downMs > electionMsMax);
+}
+
+/**
+ * A hypervisor that pauses a guest can stop its clocks too, so that its agent notices nothing. The observer then loses its
+ * quorum as if it were cut off, but in that case the others would have reported it as unreachable.
+ */
+function isUnnoticedPause(report: Report, witnesses: readonly Report[], outages: readonly Report[]): boolean {
+  const { member, by, downMs, stillDownMs } = report;
+  // The ends prove nothing, because the guest can fail a few requests when it resumes.
+  const middleMs = (downMs + stillDownMs) / 2;
+  const isListed = (node: string, list: readonly Report[]) =>
+    list.some((each) => each.member === node && each.servedMs <= middleMs && middleMs <= endOf(each));
+  return (
+    stillDownMs - downMs >= noticedMsMin &&
+    missedBy(report, witnesses).length >= criticalCount(report) &&
+    isListed(by, outages) &&
+    !isListed(by, witnesses) &&
+    !isListed(member, outages)
+  );
 }
 
 /** A member that resumes fails a read or two while it catches up. */

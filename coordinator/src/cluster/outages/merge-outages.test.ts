@@ -24,6 +24,9 @@ function down(member: string, cause: OutageCause, from: number, until?: number, 
 
 const missed = (member: string, from: number, until?: number, basis = 'witness') =>
   down(member, 'unreachable', from, until, { basis });
+/** The reports of an agent whose own member did not serve either. */
+const isolated = (from: readonly string[], since: number, until: number) =>
+  from.map((member) => missed(member, since, until, 'minority'));
 const elected = (previous: string, leader: string, at: number, cause: OutageCause = 'unknown') =>
   down(previous, cause, at, at, { basis: 'election', leader, term: 5 });
 
@@ -80,6 +83,102 @@ test('a host that is cut off does not report the majority as down', () => {
   ];
   const others = [missed('n0', 100, 130)];
   expect(rowsOf({ n0, n1: others, n2: others })).toMatchObject([{ members: ['n0'], cause: 'cutOff' }]);
+});
+
+describe('two guests that were paused with their clocks', () => {
+  const n0 = [down('n0', 'cutOff', 100, 130), ...isolated(['n1', 'n2'], 100, 130)];
+  const row = { scope: 'cluster', cause: 'unreachable', causeNodes: ['n1', 'n2'] };
+
+  test("are the cluster's outage, and the node that saw it is not blamed", () => {
+    expect(rowsOf({ n0, n1: [], n2: [] })).toMatchObject([row]);
+    expect(textsOf({ n0, n1: [], n2: [] })).toEqual([
+      'the cluster did not serve for 30 to 36 s. The other hosts could not reach n1, n2 (no outage was recorded there, as when a VM is paused)',
+    ]);
+  });
+
+  test('are listed although they fail some reads when they resume', () => {
+    const resumed = (member: string) => [down(member, 'peerTraffic', 128, 131), elected('n0', 'n1', 132)];
+    expect(rowsOf({ n0, n1: resumed('n1'), n2: resumed('n2') })).toMatchObject([{ ...row, minMs: 31_000 }]);
+  });
+
+  test('are listed once if two of five nodes saw three of them', () => {
+    const seen = (member: string) =>
+      [down(member, 'unknown', 100, 130), ...isolated(['n2', 'n3', 'n4'], 100, 130)].map((each) => ({
+        ...each,
+        voters: 5,
+      }));
+    expect(rowsOf({ n0: seen('n0'), n1: seen('n1'), n2: [], n3: [], n4: [] })).toMatchObject([
+      { ...row, causeNodes: ['n2', 'n3', 'n4'] },
+    ]);
+  });
+
+  test('are not assumed if a peer missed the observer, if the reports are unavailable, or if the time was short', () => {
+    expect(rowsOf({ n0, n1: [missed('n0', 100, 130)], n2: [] })).toMatchObject([
+      { scope: 'member', members: ['n0'] },
+    ]);
+    const unconfirmed = [expect.stringMatching(/^n0 did not serve .* \(no other agent confirms this\)$/)];
+    const unavailable = mergeOutages([{ node: 'n0', outages: n0 }, { node: 'n1' }, { node: 'n2' }]);
+    expect(unavailable.map((each) => outageRow(each).text)).toEqual(unconfirmed);
+    const brief = [down('n0', 'cutOff', 100, 105), ...isolated(['n1', 'n2'], 100, 105)];
+    expect(textsOf({ n0: brief, n1: [], n2: [] })).toEqual(unconfirmed);
+  });
+});
+
+describe('a leader that was cut off too briefly to find the cause', () => {
+  const n0 = [
+    down('n0', 'unknown', 103, 110, { detail: 'reads failed' }),
+    ...isolated(['n1', 'n2'], 100, 110),
+  ];
+  const follower = [missed('n0', 100, 110), elected('n0', 'n1', 105)];
+
+  test('is reported as its peers saw it', () => {
+    expect(textsOf({ n0, n1: follower, n2: follower })).toEqual([
+      'n0 did not serve for 10 to 13 s. The other hosts could not reach n0; n1 was elected leader',
+    ]);
+  });
+
+  test.each(['unknown', 'peerTraffic'] as const)("is the cause of its followers' %s outage", (cause) => {
+    const waiting = (member: string) => [down(member, cause, 100, 106), missed('n0', 100, 110, 'minority')];
+    expect(rowsOf({ n0, n1: waiting('n1'), n2: waiting('n2') })).toMatchObject([
+      { scope: 'cluster', cause: 'unreachable', causeNodes: ['n0'] },
+    ]);
+  });
+
+  test('is the cause of the election, even if only one peer missed it', () => {
+    expect(textsOf({ n0: [], n1: follower, n2: [elected('n0', 'n1', 105)] })).toEqual([
+      'n1 replaced n0 as the leader. The other hosts could not reach n0',
+    ]);
+  });
+
+  test('is not inferred from a follower that was itself cut off, or from an old link failure', () => {
+    const election = elected('n0', 'n1', 105);
+    for (const n2 of [isolated(['n0', 'n1'], 100, 104), [missed('n0', 10, 500)]])
+      expect(rowsOf({ n0: [election], n1: [election], n2 })).toMatchObject([{ cause: 'unknown' }]);
+  });
+});
+
+test('two suspended etcd processes are the cause, and not the member that lost its quorum', () => {
+  const texts = textsOf({
+    n0: [down('n0', 'unknown', 100, 135, { detail: 'reads failed' })],
+    n1: [down('n1', 'unresponsive', 101, 135)],
+    n2: [down('n2', 'unresponsive', 102, 135)],
+  });
+  expect(texts).toEqual([
+    expect.stringMatching(/^the cluster .* etcd was running but did not respond on n1, n2$/),
+  ]);
+});
+
+test.each([
+  ['wrongAddress', 'The address in the topology was missing on n0, n1, n2'],
+  ['unknown', 'n0, n1, n2 could not reach any other host'],
+] as const)('if all addresses change and the agents record %s, the row says what they saw', (cause, text) => {
+  const seen = (member: string, ...others: string[]) => [
+    down(member, cause, 100, 160),
+    ...isolated(others, 100, 160),
+  ];
+  expect(
+    textsOf({ n0: seen('n0', 'n1', 'n2'), n1: seen('n1', 'n0', 'n2'), n2: seen('n2', 'n0', 'n1') }),
+  ).toEqual([`the cluster did not serve for 60 to 66 s. ${text}`]);
 });
 
 test('a failed link between two serving members is no outage', () => {

@@ -14,19 +14,19 @@ import {
   type Report,
   withServedTimes,
 } from './member-outages.js';
+import { type Attribution, withWitnessedCause } from './witness-reports.js';
 
-export interface Outage extends OutageBounds, Pick<OutageReport, 'cause' | 'detail'> {
+export interface Outage extends OutageBounds, Attribution {
   readonly scope: 'cluster' | 'member' | 'election';
   /** The members that did not serve, or the leader before an election. */
   readonly members: readonly string[];
-  /** The members on which the cause was found. */
-  readonly origins: readonly string[];
   /** The winner of the last election during the outage. */
   readonly leader?: string | undefined;
 }
 
 export interface AgentOutages {
   readonly node: string;
+  /** Absent if the agent is too old or the query failed. An empty list is evidence that it noticed nothing. */
   readonly outages?: readonly OutageReport[];
 }
 
@@ -38,6 +38,7 @@ export function mergeOutages(agents: readonly AgentOutages[]): Outage[] {
   const members = memberOutages(
     reports,
     agents.map(({ node }) => node),
+    agents.filter(({ outages }) => outages !== undefined).map(({ node }) => node),
   );
   const shared = clusterOutages(members);
   const separate = members.filter((member) => !shared.some((outage) => isPartOf(member, outage)));
@@ -48,7 +49,10 @@ export function mergeOutages(agents: readonly AgentOutages[]): Outage[] {
     if (row === undefined) rows.push(rowOf('election', election));
     else rows[at] = { ...row, leader: election.leader };
   }
-  return rows.filter(isListed).sort((a, b) => a.downMs - b.downMs);
+  return rows
+    .filter(isListed)
+    .map((row) => withWitnessedCause(row, reports))
+    .sort((a, b) => a.downMs - b.downMs);
 }
 
 export function affects({ scope, members }: Outage, node: string): boolean {

@@ -27,9 +27,11 @@ const causeTexts: Readonly<Record<OutageCause, (nodes: string) => string>> = {
   defrag: (nodes) => `A user or another program defragmented ${nodes}`,
   alarm: () => 'An alarm blocked writes',
   planned: () => 'This was planned',
+  wrongAddress: (nodes) => `The address in the topology was missing on ${nodes}`,
   unreachable: (nodes) => `The other hosts could not reach ${nodes}`,
   cutOff: (nodes) => `${nodes} could not reach any other host`,
   peerTraffic: (nodes) => `The agents reached each other, but etcd's peer traffic failed on ${nodes}`,
+  unresponsive: (nodes) => `etcd was running but did not respond on ${nodes}`,
   unknown: () => 'The cause is unknown',
 };
 

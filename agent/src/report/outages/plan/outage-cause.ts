@@ -1,7 +1,7 @@
 /** Decides what began an outage of the local member. A sign that appears later is a symptom or a remedy. */
 
 import type { ServiceExit } from '@etcd-agent/platform';
-import { type OutageBounds, type OutageReport, outageCauses } from '@etcd-agent/protocol';
+import { type OutageBounds, type OutageCause, type OutageReport, outageCauses } from '@etcd-agent/protocol';
 
 export type NamedCause = Pick<OutageReport, 'cause' | 'detail'>;
 
@@ -17,6 +17,14 @@ const exitLogDelayMs = 2_000;
 const onsetMs = 12_000;
 /** An ordinary election leaves a member without a leader for a shorter time. */
 const networkMsMin = 3_000;
+/** Longer than one request, so that a single failed poll does not become an outage with a cause. */
+const repeatedMsMin = 4_000;
+const signMsMin: Readonly<Partial<Record<OutageCause, number>>> = {
+  wrongAddress: repeatedMsMin,
+  cutOff: networkMsMin,
+  peerTraffic: networkMsMin,
+  unresponsive: repeatedMsMin,
+};
 
 /**
  * Returns the exit or stop request that began the outage, if any.
@@ -49,12 +57,10 @@ export function causeOfExit({ kind, status }: ServiceExit, work: string | undefi
 /** A sign counts if it appeared at the start, and lasted for a third of the outage or of its first minute. */
 export function causeOfSigns(signs: readonly Sign[], { downMs, stillDownMs }: OutageBounds): NamedCause {
   const neededMs = Math.min(stillDownMs - downMs, 60_000) / 3;
-  const lasting = signs.filter(({ cause, firstMs, lastMs }) => {
-    const isNetwork = cause === 'cutOff' || cause === 'peerTraffic';
-    return (
-      firstMs - downMs <= onsetMs && lastMs - firstMs >= Math.max(neededMs, isNetwork ? networkMsMin : 0)
-    );
-  });
+  const lasting = signs.filter(
+    ({ cause, firstMs, lastMs }) =>
+      firstMs - downMs <= onsetMs && lastMs - firstMs >= Math.max(neededMs, signMsMin[cause] ?? 0),
+  );
   const [sign] = outageCauses.flatMap((cause) => lasting.filter((each) => each.cause === cause));
   return { cause: sign?.cause ?? 'unknown', detail: sign?.detail ?? '' };
 }

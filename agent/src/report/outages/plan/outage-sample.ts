@@ -4,6 +4,7 @@ import type {
   ClusterObservation,
   EndpointObservation,
 } from '../../../heal/observe/cluster/observe-cluster.js';
+import { isEtcdRunning } from '../../../heal/plan/conditions.js';
 import type { ObservedState } from '../../../heal/plan/observed-state.js';
 import type { NamedCause } from './outage-cause.js';
 
@@ -73,9 +74,10 @@ function probeOf(endpoint: EndpointObservation): Probe {
 function signOf(
   own: EndpointObservation,
   { endpoints, peers }: ClusterObservation,
-  { data, latency, localNode }: ObservedState,
+  { data, latency, localNode, service }: ObservedState,
 ): NamedCause {
   if (data.busy.startsWith('db.tmp')) return { cause: 'defrag', detail: '' };
+  if (!localNode.addressHere) return { cause: 'wrongAddress', detail: '' };
   const responding = endpoints.filter(({ status }) => status !== undefined).map(({ node }) => node);
   const others = peers.filter(({ node }) => !localNode.removed.includes(node));
   const reached = others.filter(({ kind }) => kind === 'up');
@@ -86,10 +88,12 @@ function signOf(
       return { cause: 'peerTraffic', detail: '' };
   }
   const { cpuPressure, ioPressure } = latency.own.figures;
-  const symptom = own.status === undefined ? 'etcd did not respond' : 'reads failed';
   const pressure =
     typeof cpuPressure === 'number' && typeof ioPressure === 'number'
-      ? `; CPU pressure ${Math.round(cpuPressure)}%, I/O pressure ${Math.round(ioPressure)}%`
-      : '';
-  return { cause: 'unknown', detail: `${symptom}${pressure}` };
+      ? [`CPU pressure ${Math.round(cpuPressure)}%, I/O pressure ${Math.round(ioPressure)}%`]
+      : [];
+  if (own.status === undefined && isEtcdRunning({ service }))
+    return { cause: 'unresponsive', detail: pressure.join() };
+  const symptom = own.status === undefined ? 'etcd did not respond' : 'reads failed';
+  return { cause: 'unknown', detail: [symptom, ...pressure].join('; ') };
 }

@@ -41,7 +41,7 @@ export function resumeOutage(memory: OutageMemory, start: AgentStart): Interval 
   if (open !== undefined) {
     const isShutdown =
       stop !== undefined &&
-      ['stopped', 'unknown'].includes(open.cause) &&
+      ['stopped', 'wrongAddress', 'unresponsive', 'unknown'].includes(open.cause) &&
       open.stillDownMs - open.downMs < shutdownMsMax;
     return isShutdown ? { ...open, ...reboot } : open;
   }

@@ -50,6 +50,7 @@ const investigations: Readonly<Partial<Record<OutageCause, string>>> = {
   disk: 'check the storage, and any backup or snapshot that ran at that time',
   defrag: "find the job that runs etcdctl defrag, and leave that to the agents' maintenance",
   alarm: 'check the events of that time for what raised the alarm',
+  wrongAddress: "check the host's network interface, DHCP lease and DNS record at that time",
   unreachable: "check the host's power, hypervisor and network at that time",
   cutOff: 'check the network between the hosts at that time',
   peerTraffic: "check the firewall and the network of etcd's peer port at that time",

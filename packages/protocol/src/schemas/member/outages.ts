@@ -12,9 +12,11 @@ export const outageCauses = [
   'defrag',
   'alarm',
   'planned',
+  'wrongAddress',
   'unreachable',
   'cutOff',
   'peerTraffic',
+  'unresponsive',
   'unknown',
 ] as const;
 export type OutageCause = (typeof outageCauses)[number];
