@@ -228,12 +228,18 @@ function withoutHold(observed: ObservedState): ObservedState {
   return { ...observed, localNode: { ...observed.localNode, underOperation: undefined } };
 }
 
-type Rules = AgentCore['healRules'];
+type Rules = Readonly<Record<string, AgentCore['healRules'][string]['evaluate']>>;
 
 export function withReplacedRule(name: string, replaced: (rules: Rules) => Rules[string]): PlantedBug {
-  return ({ planHeal, healRules }) => ({
-    plan: (observed) => planHeal(observed, { ...healRules, [name]: replaced(healRules) }),
-  });
+  return ({ planHeal, healRules }) => {
+    const rules = Object.fromEntries(
+      Object.entries(healRules).map(([each, { evaluate }]) => [each, evaluate]),
+    );
+    return {
+      plan: (observed) =>
+        planHeal(observed, { ...healRules, [name]: { ...healRules[name], evaluate: replaced(rules) } }),
+    };
+  };
 }
 
 export function withFalseObservation(lie: (observed: ObservedState) => ObservedState): PlantedBug {

@@ -44,9 +44,9 @@ export type RejoinFinding = RejoinEvidence | HealOutcome;
 /** Number of times that etcd must fail to start with a corruption error before its data is considered corrupt. */
 export const corruptExitsMin = 3;
 
-type RejoinRule = Extract<WaitRule, `rejoin${string}` | 'replaceMember'>;
+export type RejoinRule = Extract<WaitRule, `rejoin${string}` | 'replaceMember'>;
 
-/** The rejoin rules by name, in evaluation order. */
+/** The functions that find the evidence for each rule. */
 export const rejoinRules: Readonly<Record<RejoinRule, (observed: ObservedState) => RejoinFinding>> = {
   rejoinFormer: rejoinFromPreviousCluster,
   rejoinMisled,
