@@ -1,26 +1,10 @@
-/**
- * Starts the agent's two main components. The reconciler manages the local etcd. The listener serves requests from
- * coordinators and other agents.
- */
+/** Assembles the agent. Its reconciler manages the local etcd, and its listener serves coordinators and other agents. */
 
 import { setFileGate } from '@etcd-agent/platform';
 import { agentMethods, type MemberSpec, serveRpc } from '@etcd-agent/protocol';
 import { Adoption } from './adopt/adoption.js';
-import { DamagedBackups } from './backup/damage/damaged-backups.js';
-import { Scrubber } from './backup/damage/scrubber.js';
-import { ZeroedValueWatch } from './backup/damage/zeroed-value-watch.js';
 import { SnapshotDirectoryWatch } from './backup/directory/directory-watch.js';
-import { HostSalvage } from './backup/history/host-salvage.js';
-import { KeyHistory } from './backup/history/key-history.js';
-import { SnapshotContents } from './backup/history/snapshot-contents.js';
-import { SnapshotSchedule } from './backup/snapshots/schedule.js';
-import { SnapshotHistory } from './backup/snapshots/snapshot-history.js';
-import { Snapshots } from './backup/snapshots/snapshots.js';
-import { DiskBudget } from './backup/space/disk-budget.js';
-import { SnapshotGrants } from './backup/transfer/snapshot-grants.js';
-import { runUploadJob } from './backup/uploads/job.js';
-import { Uploader } from './backup/uploads/uploader.js';
-import { CertificateWatch } from './certificates/certificate-watch.js';
+import { startBackups } from './backup/start-backups.js';
 import { withoutPeerPins } from './certificates/current-certificate.js';
 import { finishKeyReplacement } from './certificates/key-replacement.js';
 import { awaitsCoordinatorTakeover } from './certificates/replaced-coordinator.js';
@@ -29,29 +13,17 @@ import { removeInterruptedRehearsals } from './checks/rehearsal/rehearsal-etcd.j
 import type { AgentHost } from './host/agent-host.js';
 import type { ConfigSources } from './host/config.js';
 import { quarantineDamagedSpec } from './host/state/lost-spec.js';
+import type { StoredIdentity } from './host/state/store.js';
 import { cleanUpWalMove } from './member/data/move-wal.js';
 import { Installer } from './member/install/installer.js';
 import { migrateBinaries } from './member/selinux/migrate-binaries.js';
 import { refreshUnit } from './member/service/etcd-unit.js';
-import type { AgentInfo } from './reconciler/observe.js';
 import { startReconciler } from './reconciler/reconciler.js';
 import { watchForRemoval } from './reconciler/retirement/removal-watch.js';
-import { ActivityReport } from './reconciler/watchdog/activity-report.js';
 import type { LoopHeartbeat } from './reconciler/watchdog/stalled-loops.js';
-import { CloneWatch } from './report/clones/clone-watch.js';
-import { watchCompaction } from './report/compaction/compaction-watch.js';
-import { checkDatabaseLock } from './report/database-lock/check-database-lock.js';
-import { MetricsEndpoint } from './report/metrics/endpoint.js';
-import { PlannedChanges } from './report/metrics/planned-changes.js';
 import { OutageRecorder } from './report/outages/outage-recorder.js';
-import { watchOutages } from './report/outages/repeated-outages.js';
 import type { ManagedFiles } from './report/rewrites/managed-files.js';
-import { FileRewriteWatcher } from './report/rewrites/rewrite-watch.js';
-import { StalledDiskWatch } from './report/stalled-disk/stalled-disk-watch.js';
-import { watchStateFiles } from './report/state-files/state-file-watch.js';
-import { deliverWebhook } from './report/webhook/delivery-job.js';
-import { WebhookNotifier } from './report/webhook/notifier.js';
-import { problemObserver } from './report/webhook/observe-problems.js';
+import { startReports } from './report/start-reports.js';
 import type { RpcCallContext } from './rpc/call-context.js';
 import { rpcHandlers } from './rpc/handlers.js';
 import { type AgentListener, type AuthenticatedCaller, openListener } from './rpc/listener.js';
@@ -69,19 +41,93 @@ export interface Agent {
   close(): Promise<void>;
 }
 
+/** The started components. `identity` changes when the node is enrolled or its certificate is renewed. */
+interface RunningAgent {
+  readonly parts: Omit<
+    RpcCallContext,
+    'self' | 'identity' | 'caller' | 'preflight' | 'onSpec' | 'onRenewed' | 'onFirstStart'
+  >;
+  readonly startedAt: Date;
+  readonly listener: AgentListener;
+  readonly node: { identity: StoredIdentity | undefined };
+}
+
 export async function startAgent(
   host: AgentHost & { readonly managed: ManagedFiles },
   configSources: ConfigSources,
 ): Promise<Agent> {
-  const { store, clock, log } = host;
-  const startedAt = clock.now();
-  let identity = await store.identity();
+  const startedAt = host.clock.now();
+  const node = { identity: await host.store.identity() };
+  const identity = (): StoredIdentity | undefined => node.identity;
+  const { adoption, spec } = await recoverState(host);
 
+  const reconciler = await startReconciler(host, identity);
+  const outages = await OutageRecorder.start(host, reconciler.healer);
+  const snapshotDirectory = new SnapshotDirectoryWatch(host, reconciler.healer);
+  snapshotDirectory.onSpec(spec);
+  setFileGate(snapshotDirectory.gate);
+  // Nothing is awaited after the port opens, so no request arrives before the other parts exist.
+  const listener = await openListener(host, identity(), reconciler.mutex, {
+    serve: (caller) => serveCaller(agent, caller),
+    onRequest: (arrival, request, response) => reports.parts.metrics.handle(arrival, request, response),
+    onEnrolled: (enrolled) => {
+      node.identity = enrolled;
+      void host.store.spec().then((stored) => stored && trustPeersOf(agent, stored));
+    },
+  }).catch(async (error: unknown) => {
+    await outages.close();
+    await reconciler.close();
+    throw error;
+  });
+
+  const installer = new Installer(host, reconciler.mutex);
+  void installer.finishInterrupted();
+  const backups = startBackups(host, reconciler.healer, snapshotDirectory);
+  const reports = startReports(host, {
+    startedAt,
+    identity,
+    reconciler,
+    outages,
+    backups: backups.parts,
+    reportClone,
+  });
+  const core = { host, configSources, reconciler, adoption, installer, snapshotDirectory, outages };
+  const agent: RunningAgent = {
+    parts: { ...core, ...backups.parts, ...reports.parts },
+    startedAt,
+    listener,
+    node,
+  };
+  if (spec !== undefined) trustPeersOf(agent, spec);
+  reconciler.onRetired = () => forgetCluster(agent);
+  const removal = watchForRemoval(host, reconciler, queryMembership);
+
+  return {
+    port: listener.port,
+    listener,
+    statusLine: reports.statusLine,
+    heartbeats: () => reconciler.heartbeats(),
+    async close() {
+      adoption.close();
+      await listener.close();
+      await Promise.all([reports.close(), backups.close(), removal.close()]);
+      await snapshotDirectory.close();
+      await reconciler.close();
+      await outages.close();
+      await reports.parts.rewrites.close();
+    },
+  };
+}
+
+/**
+ * Finishes or undoes the work that the previous process left. Also loads all state, so that a corrupt file cannot leave a
+ * half-initialized agent listening.
+ */
+async function recoverState(host: AgentHost): Promise<{ adoption: Adoption; spec: MemberSpec | undefined }> {
+  const { store, log } = host;
   await quarantineDamagedSpec(host);
   const adoption = new Adoption(host);
   await adoption.recover();
-
-  // Load all state before opening the port, so that a corrupt file cannot leave a half-initialized agent listening.
   const spec = await store.spec();
   await store.dataDirRecord();
   await host.heal.read();
@@ -96,225 +142,64 @@ export async function startAgent(
   );
   await migrateBinaries(host);
   await refreshUnit(host);
-  const reconciler = await startReconciler(host, () => identity);
-  const outages = await OutageRecorder.start(host, reconciler.healer);
-  const snapshotDirectory = new SnapshotDirectoryWatch(host, reconciler.healer);
-  snapshotDirectory.onSpec(spec);
-  setFileGate(snapshotDirectory.gate);
-  const listener = await openListener(host, identity, reconciler.mutex, {
-    serve: (caller) => serve(caller),
-    onRequest: (arrival, request, response) => metrics.handle(arrival, request, response),
-    onEnrolled: (enrolled) => {
-      identity = enrolled;
-      void store.spec().then((stored) => stored && trustPeersOf(stored));
+  return { adoption, spec };
+}
+
+function serveCaller(agent: RunningAgent, caller: AuthenticatedCaller): void {
+  const { parts, startedAt, listener, node } = agent;
+  const { host, reconciler } = parts;
+  if (node.identity === undefined) return;
+  const context: RpcCallContext = {
+    ...parts,
+    self: { node: node.identity.node, version, startedAt },
+    identity: node.identity,
+    caller,
+    preflight: new Preflight(host, caller.channel),
+    onSpec: (applied) => {
+      trustPeersOf(agent, applied);
+      reconciler.healer.wake();
+      parts.snapshotDirectory.onSpec(applied);
+      parts.schedule.onSpec(applied);
+      refreshSecrets(agent);
     },
-  }).catch(async (error: unknown) => {
-    await outages.close();
-    await reconciler.close();
-    throw error;
-  });
-  const installer = new Installer(host, reconciler.mutex);
-  void installer.finishInterrupted();
-  const snapshots = new Snapshots(host);
-  void snapshots.removeInterrupted();
-  const history = new SnapshotHistory(host);
-  const uploader = new Uploader(host, {
-    events: reconciler.healer.events,
-    runJob: runUploadJob,
-    locate: (sha256) => snapshots.locate(sha256),
-    store: () => snapshots.store(),
-    isDiscarded: (takenAt) => history.isDiscarded(takenAt),
-    cleanTimes: () => snapshots.marks.cleanTimes(),
-  });
-  uploader.start();
-  const keyHistory = new KeyHistory(host, reconciler.healer, snapshots);
-  keyHistory.start();
-  const zeroed = new ZeroedValueWatch(host, reconciler.healer, snapshots, history, keyHistory);
-  zeroed.start();
-  const contents = new SnapshotContents(host, snapshots, keyHistory);
-  const salvage = new HostSalvage(host, reconciler.healer, snapshots, history, keyHistory);
-  const grants = new SnapshotGrants(clock);
-  const budget = new DiskBudget(host, reconciler.healer, snapshots, keyHistory.archiver);
-  const damage = new DamagedBackups(host, reconciler.healer, snapshots);
-  const schedule = new SnapshotSchedule(
-    host,
-    reconciler.healer,
-    snapshots,
-    uploader,
-    history,
-    keyHistory,
-    budget,
-    damage,
-  );
-  schedule.start();
-  snapshotDirectory.onUnavailable = () => budget.enforceOnDataDisk();
-  snapshotDirectory.onResolved = () => {
-    schedule.wake();
-    uploader.wake();
+    onRenewed: (renewed) => {
+      node.identity = renewed;
+      listener.showIdentity(renewed, caller.channel);
+    },
+    // Suspend the healing loop during bootstrap. It resumes when the coordinator disconnects or after 10 seconds,
+    // whichever comes first.
+    onFirstStart: () => caller.channel.onClose(reconciler.healer.suspendPolling()),
   };
-  snapshotDirectory.start();
-  const scrubber = new Scrubber(host, snapshots, keyHistory.archiver);
-  scrubber.start();
-  keyHistory.onFailure = () => scrubber.request();
-  keyHistory.archiver.onLoss = () => damage.suspectArchive();
-  snapshots.marks.onMarked = async () => {
-    await damage.refresh();
-    schedule.wake();
-    uploader.wake();
-  };
-  const certificates = new CertificateWatch(host, reconciler.healer.events);
-  certificates.start();
-  const stateFiles = watchStateFiles(host, reconciler.healer.conditions);
-  const disks = new StalledDiskWatch(host, reconciler.healer);
-  disks.start();
-  const clones = new CloneWatch(host, reconciler.healer, reportClone);
-  clones.start();
-  const rewrites = new FileRewriteWatcher(host, host.managed, reconciler.healer.events, reconciler.mutex);
-  rewrites.start();
-  const plannedChanges = new PlannedChanges(clock);
-  // Commands announce a change only in a monitored cluster, but always postpone maintenance.
-  const checkOutages = watchOutages(
-    reconciler.healer,
-    () => plannedChanges.isActive() || reconciler.healer.maintenance.blockedBy !== undefined,
-  );
-  const checkCompaction = watchCompaction(reconciler.healer.conditions);
-  reconciler.healer.onAssessment = (assessment) => {
-    outages.add(assessment);
-    checkOutages(assessment);
-    void checkCompaction(assessment);
-    void checkDatabaseLock(host, reconciler.healer.conditions, assessment);
-  };
-  const notifier = new WebhookNotifier(host, {
-    events: reconciler.healer.events,
-    deliver: deliverWebhook,
-    findings: problemObserver(host, {
-      reconciler,
-      schedule,
-      uploader,
-      archiver: keyHistory.archiver,
-      clones,
-      isChanging: () => plannedChanges.isActive(),
-    }),
+  const log = host.log.child({ caller: `${caller.role} ${caller.name}`, from: caller.channel.remoteAddress });
+  log.debug('RPC connection opened');
+  serveRpc(caller.channel, agentMethods, caller.role, rpcHandlers, context, {
+    onRefused: (method, kind) => log.warn({ method, kind }, 'RPC request refused'),
+    onError: (method, error) => log.error({ method, err: error }, 'RPC request failed'),
   });
+}
+
+function forgetCluster(agent: RunningAgent): void {
+  const { parts, listener, node } = agent;
+  // The nodes that check their connections before this one is added again may all be new.
+  listener.trustPeers(undefined);
+  if (node.identity !== undefined) parts.outages.forget(node.identity.node);
+  refreshSecrets(agent);
+}
+
+function refreshSecrets({ parts: { host, notifier, uploader } }: RunningAgent): void {
   notifier.refresh();
-  const metrics: MetricsEndpoint = new MetricsEndpoint(
-    { host, startedAt, reconciler, schedule, uploader, archiver: keyHistory.archiver, plannedChanges },
-    () => identity,
-  );
-  const activity = new ActivityReport(
-    host,
-    reconciler,
-    () => identity,
-    () => reconciler.healer.conditions.durations(plannedChanges.unchangedMs()),
-  );
-  activity.start();
-  if (spec !== undefined) trustPeersOf(spec);
-  reconciler.onRetired = () => {
-    // The nodes that check their connections before this one is added again may all be new.
-    listener.trustPeers(undefined);
-    if (identity !== undefined) outages.forget(identity.node);
-    refreshSecrets();
-  };
-  const removal = watchForRemoval(host, reconciler, queryMembership);
-  return {
-    port: listener.port,
-    listener,
-    statusLine: () => activity.statusLine(),
-    heartbeats: () => reconciler.heartbeats(),
-    async close() {
-      adoption.close();
-      await listener.close();
-      metrics.close();
-      await Promise.all([
-        notifier.close(),
-        uploader.close(),
-        keyHistory.close(),
-        schedule.close(),
-        scrubber.close(),
-        zeroed.close(),
-        certificates.close(),
-        stateFiles.close(),
-        disks.close(),
-        clones.close(),
-        removal.close(),
-        activity.close(),
-      ]);
-      await snapshotDirectory.close();
-      await reconciler.close();
-      await outages.close();
-      await rewrites.close();
-    },
-  };
+  uploader
+    .configure()
+    .catch((error: unknown) => host.log.error({ err: error }, 'cannot update the S3 credentials'));
+}
 
-  function serve(caller: AuthenticatedCaller): void {
-    if (identity === undefined) return;
-    const self: AgentInfo = { node: identity.node, version, startedAt };
-    const context: RpcCallContext = {
-      host,
-      configSources,
-      self,
-      identity,
-      caller,
-      reconciler,
-      preflight: new Preflight(host, caller.channel),
-      adoption,
-      installer,
-      snapshots,
-      snapshotDirectory,
-      contents,
-      salvage,
-      grants,
-      zeroed,
-      keyHistory,
-      budget,
-      schedule,
-      notifier,
-      uploader,
-      clones,
-      rewrites,
-      metrics,
-      outages,
-      plannedChanges,
-      onSpec: (applied) => {
-        trustPeersOf(applied);
-        reconciler.healer.wake();
-        snapshotDirectory.onSpec(applied);
-        schedule.onSpec(applied);
-        refreshSecrets();
-      },
-      onRenewed: (renewed) => {
-        identity = renewed;
-        listener.showIdentity(renewed, caller.channel);
-      },
-      // Suspend the healing loop during bootstrap. It resumes when the coordinator disconnects or after 10 seconds,
-      // whichever comes first.
-      onFirstStart: () => caller.channel.onClose(reconciler.healer.suspendPolling()),
-    };
-    const callLog = log.child({
-      caller: `${caller.role} ${caller.name}`,
-      from: caller.channel.remoteAddress,
-    });
-    callLog.debug('RPC connection opened');
-    serveRpc(caller.channel, agentMethods, caller.role, rpcHandlers, context, {
-      onRefused: (method, kind) => callLog.warn({ method, kind }, 'RPC request refused'),
-      onError: (method, error) => callLog.error({ method, err: error }, 'RPC request failed'),
-    });
-  }
-
-  function refreshSecrets(): void {
-    notifier.refresh();
-    uploader
-      .configure()
-      .catch((error: unknown) => log.error({ err: error }, 'cannot update the S3 credentials'));
-  }
-
-  function trustPeersOf(current: MemberSpec): void {
-    listener.trustPeers(current.agents);
-    if (identity === undefined) return;
-    awaitsCoordinatorTakeover(host, current, identity)
-      .then(async (awaits) => {
-        if (awaits && (await store.spec()) === current) listener.trustPeers(withoutPeerPins(current).agents);
-      })
-      .catch((error: unknown) => log.warn({ err: error }, 'cannot update the trusted peers'));
-  }
+function trustPeersOf({ parts: { host }, listener, node }: RunningAgent, current: MemberSpec): void {
+  listener.trustPeers(current.agents);
+  if (node.identity === undefined) return;
+  awaitsCoordinatorTakeover(host, current, node.identity)
+    .then(async (awaits) => {
+      if (awaits && (await host.store.spec()) === current)
+        listener.trustPeers(withoutPeerPins(current).agents);
+    })
+    .catch((error: unknown) => host.log.warn({ err: error }, 'cannot update the trusted peers'));
 }
