@@ -3,7 +3,6 @@
 import { suggestedStageCommand } from '../../base/advice/apply-commands.js';
 import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
-import type { Remedy } from '../../base/failure.js';
 import { interruptedChange, runningCommand } from '../../store/audit/audit-log.js';
 import { loggedActions } from '../../store/audit/logged-actions.js';
 import { readRotation } from '../../store/ca/rotation-record.js';
@@ -41,7 +40,7 @@ const notResumedFromLog: readonly string[] = [
  */
 export async function unfinishedChange(state: StateDir): Promise<UnfinishedChange | undefined> {
   if ((await runningCommand(state)) !== undefined) return undefined;
-  const found = (await recordedChange(state)) ?? (await interruptedRotation(state));
+  const found = await firstUnfinishedChange(state);
   // Check again for a running command, in case one started while we were reading the state directory.
   return found === undefined || (await runningCommand(state)) !== undefined ? undefined : found;
 }
@@ -55,22 +54,53 @@ export function isPartlyApplied({ action }: UnfinishedChange, record: ClusterRec
   return action === loggedActions.rotateCa || underWay !== undefined || moving.length + rollout.length > 0;
 }
 
-async function interruptedRotation(state: StateDir): Promise<UnfinishedChange | undefined> {
-  const [next] = resumeCaRotationAdvice(await readRotation(state));
-  return next === undefined ? undefined : { action: loggedActions.rotateCa, next };
+/** The sources are in order of precedence: each one's command also finishes, or must precede, the work of the later ones. */
+async function firstUnfinishedChange(state: StateDir): Promise<UnfinishedChange | undefined> {
+  const [record, killed] = await Promise.all([readClusterRecord(state), interruptedChange(state)]);
+  return (
+    (await migrationOf(state, record, killed)) ??
+    (await operationOf(state, record)) ??
+    loggedCommandOf(killed) ??
+    (await recordedChangeOf(state, record)) ??
+    (await rotationOf(state))
+  );
 }
 
-async function recordedChange(state: StateDir): Promise<UnfinishedChange | undefined> {
-  const [record, killed] = await Promise.all([readClusterRecord(state), interruptedChange(state)]);
-  // `restore --resume` would finish only the restore of a migration, and not the comparison that follows it.
+type KilledCommand = Awaited<ReturnType<typeof interruptedChange>>;
+
+/** `restore --resume` would finish only the restore of a migration, and not the comparison that follows it. */
+async function migrationOf(
+  state: StateDir,
+  record: ClusterRecord | undefined,
+  killed: KilledCommand,
+): Promise<UnfinishedChange | undefined> {
   const migration = record && (await unfinishedMigration(state, record));
-  if (migration !== undefined || (killed?.action === loggedActions.migrate && record?.underWay === undefined))
-    return { action: 'migrate', ...migrationUnfinishedAdvice() };
+  const wasKilledEarly = killed?.action === loggedActions.migrate && record?.underWay === undefined;
+  if (migration === undefined && !wasKilledEarly) return undefined;
+  // The command is not stored, because it may contain a password.
+  const next =
+    'run the same migrate command again to finish the migration and compare the keys with the source';
+  return { action: 'migrate', next };
+}
+
+async function operationOf(
+  state: StateDir,
+  record: ClusterRecord | undefined,
+): Promise<UnfinishedChange | undefined> {
   const operation = await describeUnfinishedOperation(state, record);
-  if (record?.underWay !== undefined && operation !== undefined)
-    return { action: record.underWay.kind, next: operation.resume };
-  if (killed?.resume !== undefined && !notResumedFromLog.includes(killed.action))
-    return { action: killed.action, next: killed.resume };
+  return record?.underWay && operation && { action: record.underWay.kind, next: operation.resume };
+}
+
+function loggedCommandOf(killed: KilledCommand): UnfinishedChange | undefined {
+  if (killed?.resume === undefined || notResumedFromLog.includes(killed.action)) return undefined;
+  return { action: killed.action, next: killed.resume };
+}
+
+/** Finds a bootstrap or an `apply` that the audit log does not show. */
+async function recordedChangeOf(
+  state: StateDir,
+  record: ClusterRecord | undefined,
+): Promise<UnfinishedChange | undefined> {
   if (record === undefined) return undefined;
   if (record.completedAt === undefined)
     return { action: 'bootstrap', next: suggestedStageCommand('bootstrap') };
@@ -85,14 +115,12 @@ async function recordedChange(state: StateDir): Promise<UnfinishedChange | undef
   };
 }
 
+async function rotationOf(state: StateDir): Promise<UnfinishedChange | undefined> {
+  const [next] = resumeCaRotationAdvice(await readRotation(state));
+  return next === undefined ? undefined : { action: loggedActions.rotateCa, next };
+}
+
 /** Returns the state directory's copy of the topology, unless it references other files by relative path. */
 export async function storedTopologyFile(state: StateDir): Promise<string | undefined> {
   return (await state.names('cfssl')).length === 0 ? state.file('cluster.yaml') : undefined;
-}
-
-/** The command is not stored, because it may contain a password. */
-function migrationUnfinishedAdvice(): Remedy {
-  return {
-    next: 'run the same migrate command again to finish the migration and compare the keys with the source',
-  };
 }

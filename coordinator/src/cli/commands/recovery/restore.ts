@@ -42,7 +42,8 @@ import {
 import type { ClusterOperationResult } from '../../../operations/recovery/from-snapshot/pipeline/run-operation.js';
 import type { RestorePlan } from '../../../operations/recovery/from-snapshot/plan/plan-restore.js';
 import {
-  isSameRecoveryPoint,
+  decideRestoreStart,
+  type InterruptedRestore,
   type OriginalRestoreOptions,
   requireSameExactFlag,
 } from '../../../operations/recovery/from-snapshot/plan/rerun.js';
@@ -59,7 +60,6 @@ import { declinedFailure, runChange } from '../../../operations/runner/run-chang
 import { runRestore } from '../../../operations/runner/run-restore.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { unfinishedMigration } from '../../../store/state/migration-record.js';
-import type { ClusterRecord } from '../../../store/state/records.js';
 import { readRecoveryGrade } from '../../../store/state/recovery-files.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import type { CliOptions } from '../../definitions/index.js';
@@ -104,25 +104,26 @@ async function restoreSnapshot(
   flags: CliOptions<'restore'>,
 ): Promise<CommandView> {
   const cluster = await openCluster(context.stateDir);
-  const record = flags.dryRun ? await readRecordForRestore(cluster) : await readClusterRecord(cluster.state);
+  const { dryRun, exact } = flags;
+  if (dryRun) await readRecordForRestore(cluster);
+  const interrupted = await readInterruptedRestore(cluster.state);
   const { argument } = request;
   const alias = isLatestAlias(argument) && !(await isLocalFile(argument)) ? argument : undefined;
-  // By now, the alias may refer to another snapshot, or the node that stores the snapshot may be unreachable.
-  if (alias !== undefined && (await isInterrupted(cluster.state, alias))) {
+  // The node that stores the snapshot may be unreachable by now, and the others have a copy. So resume as early as possible.
+  if (decideRestoreStart(interrupted, { dryRun, exact, alias }) === 'resume') {
     context.terminal.show(
       `resuming the interrupted restore with the snapshot that was ${alias} when it began`,
     );
-    return resumeRerun(context, flags);
+    return resumeRestore(context, flags.timeoutMs);
   }
-  const operation = await describeUnfinishedOperation(cluster.state, record);
   return withSnapshotArgument(context, cluster, { ...request, replacesCluster: true }, async (source) => {
     const { name, listing } = source;
-    // The nodes already have the snapshot of an interrupted restore, so resuming needs no download.
-    if (source.sha256 !== undefined && isRerun(record, operation, name, source.sha256))
-      return resumeRerun(context, flags);
+    const resumes = (sha256: string): boolean =>
+      decideRestoreStart(interrupted, { dryRun, exact, snapshot: { name, sha256 } }) === 'resume';
+    if (source.sha256 !== undefined && resumes(source.sha256)) return resumeRestore(context, flags.timeoutMs);
     return withOpenSnapshot(context.progress, source, async (snapshot) => {
       const { sha256 } = snapshot.copy;
-      if (isRerun(record, operation, name, sha256)) return resumeRerun(context, flags, snapshot.copy);
+      if (resumes(sha256)) return resumeRestore(context, flags.timeoutMs, undefined, snapshot.copy);
       pinRerunArgument(argument, name);
       const revision = Number(snapshot.backend.revision);
       const after = await findWritesAfterSnapshot(cluster, { argument: name, sha256, revision, listing });
@@ -139,9 +140,10 @@ async function restoreUntil(
 ): Promise<CommandView> {
   const cluster = await openCluster(context.stateDir);
   const aliases = pointInTimeAuditAliases(request);
-  if (!flags.dryRun && (await isInterrupted(cluster.state, aliases.alias))) {
+  const attempt = { dryRun: flags.dryRun, exact: flags.exact, alias: aliases.alias };
+  if (decideRestoreStart(await readInterruptedRestore(cluster.state), attempt) === 'resume') {
     context.terminal.show('resuming the interrupted restore with the revision that it began with');
-    return resumeRerun(context, flags);
+    return resumeRestore(context, flags.timeoutMs);
   }
   await readRecordForRestore(cluster);
   return withPointInTimeSource(context, cluster, request, async (source, until) => {
@@ -152,22 +154,10 @@ async function restoreUntil(
   });
 }
 
-async function isInterrupted(state: StateDir, alias: string): Promise<boolean> {
+async function readInterruptedRestore(state: StateDir): Promise<InterruptedRestore> {
   const record = await readClusterRecord(state);
-  return isSameRecoveryPoint(await readOriginalRestoreOptions(state, record?.underWay?.id), alias);
-}
-
-/** Resumes because the interrupted command was repeated, as opposed to `--resume`. */
-async function resumeRerun(
-  context: CommandContext,
-  { exact, timeoutMs }: Pick<CliOptions<'restore'>, 'exact' | 'timeoutMs'>,
-  original?: SnapshotCopy,
-): Promise<CommandView> {
-  const state = await StateDir.open(context.stateDir);
-  const operation = await readUnfinishedOperation(context);
-  if (operation !== undefined)
-    requireSameExactFlag(await readOriginalRestoreOptions(state, operation.id), exact, operation);
-  return resumeRestore(context, timeoutMs, undefined, original);
+  const operation = await describeUnfinishedOperation(state, record);
+  return { record, operation, options: await readOriginalRestoreOptions(state, record?.underWay?.id) };
 }
 
 async function readUnfinishedOperation({
@@ -175,28 +165,6 @@ async function readUnfinishedOperation({
 }: CommandContext): Promise<UnfinishedOperation | undefined> {
   const state = await StateDir.open(stateDir);
   return describeUnfinishedOperation(state, await readBootstrappedRecord(state));
-}
-
-/** Whether a restore of this snapshot was interrupted. Throws Failure if the interrupted restore used another one. */
-function isRerun(
-  record: ClusterRecord | undefined,
-  operation: UnfinishedOperation | undefined,
-  name: string,
-  sha256: string,
-): boolean {
-  if (record?.underWay?.kind !== 'restore' || operation === undefined) return false;
-  const started = record.edited?.originalSha256 ?? record.underWay.snapshot.sha256;
-  if (started === sha256) return true;
-  // `readRecordForRestore` handles operations that restore the members' own data.
-  const { id, kind, title, resume, canUndo } = operation;
-  if (kind === 'undo' || kind === 'recover' || kind === 'readdress') return false;
-  throw new Failure({
-    exit: 'refused',
-    what: `${title} has not finished: operation ${id}`,
-    where: [`it uses snapshot ${started.slice(0, 12)}, but ${name} is ${sha256.slice(0, 12)}`],
-    cause: 'a restore must finish with the snapshot that it started with',
-    next: `${resume}   # finishes with the original snapshot${canUndo ? `\nto roll back instead: ${coordinator()} restore undo` : ''}`,
-  });
 }
 
 async function restoreFrom(
@@ -314,8 +282,11 @@ async function undoRestore(context: CommandContext, flags: CliOptions<'restore u
       next: `${operation.resume}   # finishes that operation`,
     });
   }
-  if (operation?.kind === 'undo' && flags.without.length === 0 && !flags.dryRun)
-    return flags.resume ? resumeRestore(context, flags.timeoutMs) : resumeRerun(context, flags);
+  if (operation?.kind === 'undo' && flags.without.length === 0 && !flags.dryRun) {
+    const started = await readOriginalRestoreOptions(await StateDir.open(context.stateDir), operation.id);
+    if (!flags.resume) requireSameExactFlag(started, flags.exact, operation);
+    return resumeRestore(context, flags.timeoutMs);
+  }
   const outcome = await runChange(context, undoRestoreChange(context, flags), {
     ...flags,
     preview: undoPlanText,

@@ -1,7 +1,8 @@
-/** Compares a repeated command with the one that started a restore, whose data can no longer be changed. */
+/** Decides whether a `restore` begins, resumes or is refused. The data of a restore that has started cannot be changed. */
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 import type { UnfinishedOperation } from '../../../../cluster/record/unfinished-restore.js';
+import type { ClusterRecord } from '../../../../store/state/records.js';
 
 /** The choices that a restore stores in its audit record. Earlier releases stored only `alias`. */
 export interface OriginalRestoreOptions {
@@ -11,6 +12,56 @@ export interface OriginalRestoreOptions {
   readonly pinnedAlias?: string | undefined;
   readonly exact?: boolean | undefined;
   readonly restoredRevision?: string | undefined;
+}
+
+export interface InterruptedRestore {
+  readonly record: ClusterRecord | undefined;
+  /** Undefined if nothing was interrupted. */
+  readonly operation: UnfinishedOperation | undefined;
+  readonly options: OriginalRestoreOptions;
+}
+
+export interface RestoreAttempt {
+  readonly dryRun: boolean;
+  readonly exact: boolean;
+  /** See {@link OriginalRestoreOptions.alias}. By now, it may refer to another snapshot or revision. */
+  readonly alias?: string | undefined;
+  /** Omitted until its checksum is known. */
+  readonly snapshot?: { readonly name: string; readonly sha256: string };
+}
+
+/**
+ * Resumes if the command repeats the interrupted one, and throws Failure if it contradicts it. Call it again after learning
+ * more about the snapshot: `begin` means only that nothing is known against it yet.
+ */
+export function decideRestoreStart(
+  { record, operation, options }: InterruptedRestore,
+  { dryRun, exact, alias, snapshot }: RestoreAttempt,
+): 'begin' | 'resume' {
+  if (record?.underWay === undefined || operation === undefined) return 'begin';
+  const started =
+    record.underWay.kind === 'restore'
+      ? (record.edited?.originalSha256 ?? record.underWay.snapshot.sha256)
+      : undefined;
+  const isSameAlias = alias !== undefined && isSameRecoveryPoint(options, alias);
+  if (isSameAlias || (snapshot !== undefined && snapshot.sha256 === started)) {
+    if (dryRun) return 'begin';
+    requireSameExactFlag(options, exact, operation);
+    return 'resume';
+  }
+  // `readRecordForRestore` handles the operations that restore the members' own data.
+  const { id, kind, title, resume, canUndo } = operation;
+  if (snapshot === undefined || started === undefined || ['undo', 'recover', 'readdress'].includes(kind))
+    return 'begin';
+  throw new Failure({
+    exit: 'refused',
+    what: `${title} has not finished: operation ${id}`,
+    where: [
+      `it uses snapshot ${started.slice(0, 12)}, but ${snapshot.name} is ${snapshot.sha256.slice(0, 12)}`,
+    ],
+    cause: 'a restore must finish with the snapshot that it started with',
+    next: `${resume}   # finishes with the original snapshot${canUndo ? `\nto roll back instead: ${coordinator()} restore undo` : ''}`,
+  });
 }
 
 /** An operator who interrupts `--exact` after reading its warning must not get it by repeating the command without it. */
