@@ -27,8 +27,5 @@ test('status that is suspended for 6 s at any point reports neither a lost quoru
     expect(['serving', 'degraded', 'unknown'], describeOutcome(outcome)).toContain(
       JSON.parse(outcome.stdout).verdict,
     );
-    process.stderr.write(
-      `${outcome.code} ${JSON.parse(outcome.stdout).problems.map((each: { id: string }) => each.id)}\n`,
-    );
   }
 });

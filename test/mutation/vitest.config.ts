@@ -6,7 +6,6 @@ export default defineConfig({
   test: {
     include: process.env.ETCD_AGENT_MUTATION_TESTS?.split(',') ?? unitTests,
     exclude: ['**/node_modules/**', ...Object.keys(jobSeconds), ...coreTests, ...slowTests],
-    server: { deps: { external: [/\/dist\/.*\.js$/] } },
     testTimeout: 600_000,
     hookTimeout: 600_000,
   },
