@@ -1,7 +1,7 @@
 /**
  * Causes and next steps that several folders share. Example:
  *
- *     throw new Failure({ exit: 'refused', what: `${path} is damaged`, ...refusals.stateDamaged() });
+ *     throw new Failure({ exit: 'refused', what: `${path} does not exist`, ...refusalAdvice.noDirectory() });
  *
  * Write advice with a single use at that use, and advice for one folder in that folder's advice.ts.
  */

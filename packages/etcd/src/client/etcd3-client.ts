@@ -1,5 +1,5 @@
 /**
- * The two uses of the etcd3 library: its gRPC connection as a {@link Channel}, and its typed services on top of an
+ * The two uses of the etcd3 library: its gRPC connection as an `RpcChannel`, and its typed services on top of an
  * {@link Rpc}. The library is imported lazily, because it parses its .proto files on import, which is slow.
  *
  * Calls bypass the library's dispatcher. It retries three times, even for writes, logs in before the first call of every

@@ -1,6 +1,14 @@
 /**
  * Decides who owns a backup in a shared directory. Two clusters can have the same cluster and node names, so ownership
- * rests on history IDs, which are random.
+ * rests on IDs:
+ *
+ * - etcd derives the first *member IDs* from the cluster token and the peer URLs. A replaced member gets a new one.
+ * - etcd derives the *cluster ID* from those first member IDs. It survives replacements, but not a restore.
+ * - We choose a random *incarnation ID* at each bootstrap and restore. It is `bootstrapId` in stored and wire data, and
+ *   `incarnationId` elsewhere.
+ * - A *history ID* is the incarnation ID followed by the cluster ID.
+ *
+ * A database contains only member IDs, so the history that wrote a snapshot is recorded next to it.
  */
 
 import { type BackendSummary, clusterIdOf } from '@etcd-agent/etcd';

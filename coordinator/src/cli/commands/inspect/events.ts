@@ -80,10 +80,10 @@ async function followEvents(stateDir: string, query: EventQuery, format: OutputF
   return { document: undefined, table: undefined };
 }
 
-function eventTable(eventsHandler: readonly NodeEvent[]): string {
+function eventTable(events: readonly NodeEvent[]): string {
   return renderTable(
     ['TIME', 'NODE', 'KIND', 'RULE', 'MESSAGE'],
-    eventsHandler.map(({ at, node, kind, rule, message }) => [at, node, kind, rule, message]),
+    events.map(({ at, node, kind, rule, message }) => [at, node, kind, rule, message]),
   );
 }
 
