@@ -80,7 +80,7 @@ const optionalFacts = {
 /** Returns the facts that would have been gathered if one query had failed on these nodes. */
 function withFailedQuery(facts: Facts, fact: string, nodes: readonly string[]): Facts {
   const reports = facts.agents.reports.map((report) =>
-    nodes.includes(report.node) ? { ...report, [fact]: fact === 'outages' ? [] : undefined } : report,
+    nodes.includes(report.node) ? { ...report, [fact]: undefined } : report,
   );
   const derived = { uploads: 'uploads', webhook: 'webhook', view: 'scheduleHistory' }[fact];
   return {

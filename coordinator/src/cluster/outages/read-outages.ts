@@ -43,7 +43,7 @@ export async function readOutages(cluster: Cluster, forMs: number): Promise<Outa
     outages: mergeOutages(
       results.map(({ node, result }) => ({
         node,
-        outages: result.kind === 'answered' ? result.value.reports : [],
+        outages: result.kind === 'answered' ? result.value.reports : undefined,
       })),
     ),
     warnings: results.flatMap(({ node, result }) => {

@@ -202,7 +202,7 @@ function queryAgent(
     waitDurations: optional('waitDurations', () => call('heal.durations', {})),
     latency: optional('latency', () => call('peer.latency', {})),
     rewritten: optional('rewritten', () => call('files.rewritten', {})),
-    outages: history.then((answer) => answer?.reports ?? []),
+    outages: history.then((answer) => answer?.reports),
     damagedEventLines: history.then((answer) => answer?.damagedLines),
     rejected: optional(
       'rejected',
