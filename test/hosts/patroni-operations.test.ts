@@ -96,6 +96,19 @@ function defineTests(lab: Lab): void {
     }
   }
 
+  /** Runs a command between the steps that its dry run prints, and returns that plan. */
+  async function runAsPlanned(args: string): Promise<string> {
+    const plan = await coordinator(`${args} --dry-run`);
+    const stepsUnder = (title: string) =>
+      [...plan.matchAll(new RegExp(`  ${title}:\\n((?: {4}.*\\n)+)`, 'g'))].flatMap(([, lines]) =>
+        lines!.trim().split(/\n +/),
+      );
+    for (const step of stepsUnder('before this change')) await follow(step);
+    await coordinator(args);
+    for (const step of stepsUnder('after it')) await follow(step);
+    return plan;
+  }
+
   beforeAll(async () => {
     mirror = await startLabMirror(lab.hosts, ['3.6.18', '3.7.5']);
     mirror.trustOn(operator);
@@ -195,19 +208,19 @@ function defineTests(lab: Lab): void {
     await expectUndisturbed();
   });
 
-  test('with authentication, an upgrade does not disturb PostgreSQL', async () => {
+  test('with authentication, the plans of a restart and an upgrade pause the older Patroni', async () => {
+    expect(await runAsPlanned('restart --yes')).toContain('patronictl pause --wait db1');
+    await expectUndisturbed();
     await editTopology('s/version: 3.6.18/version: 3.7.5/');
-    expect(await coordinator(converge)).not.toMatch(/Patroni/);
+    expect(await runAsPlanned(converge)).not.toContain('db2');
     await expectUndisturbed();
   });
 
   test('apply warns that the older Patroni could not start without certificate identities, and its steps prevent that', async () => {
     await editTopology('s/^etcd:$/&\\n  clientCertificates: require/');
-    const plan = await coordinator(`${converge} --dry-run`);
-    expect(plan).toMatch(/warning: Patroni cluster \/service\/db1\/ \([^)]*\): .*cannot start again/);
-    const steps = /before this change:\n((?: {4}.*\n)+)/.exec(plan)![1]!.trim().split(/\n +/);
-    for (const step of steps) await follow(step);
-    await coordinator(converge);
+    expect(await runAsPlanned(converge)).toMatch(
+      /warning: Patroni cluster \/service\/db1\/ \([^)]*\): .*cannot start again/,
+    );
     await db1.replica.sh('systemctl restart patroni');
     await expectUndisturbed();
   });

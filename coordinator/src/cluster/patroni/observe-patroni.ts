@@ -3,9 +3,11 @@ import type { AuthSettings } from '@etcd-agent/etcd';
 import { runningVersions } from '../agents/plan/versions.js';
 import { tryReadAuthState } from '../auth/auth-state.js';
 import { LiveKeyReader } from '../members/live-key-reader.js';
+import { desiredNodes } from '../record/bootstrapped-record.js';
 import type { Cluster } from '../record/open-cluster.js';
 import { readClusterRecord } from '../record/open-cluster.js';
 import { findPatroniClusters } from './find-patroni.js';
+import { describeConflict, findConflictsOfChange } from './plan/conflicts.js';
 import { type EtcdSetup, etcdSetupOf, type PatroniObservation } from './plan/facts.js';
 
 interface ObservedMember {
@@ -30,6 +32,20 @@ export async function observePatroni(
       : await tryReadAuthState({ ...cluster, nodeAddresses }, await readClusterRecord(cluster.state));
   const facts = { versions: runningVersions(members), authentication: authenticationOf(access) };
   return { search, etcd: etcdSetupOf(cluster.topology, facts) };
+}
+
+/** For a change that stops members but keeps their settings. It needs no observation of the members. */
+export async function patroniWarningsForStop(cluster: Cluster): Promise<string[]> {
+  const record = await readClusterRecord(cluster.state);
+  if (record?.completedAt === undefined) return [];
+  const members = desiredNodes(cluster.nodeAddresses, record).map(({ name }) => ({
+    node: name,
+    healthy: true,
+    version: record.etcdVersion,
+  }));
+  const { search, etcd } = await observePatroni(cluster, members);
+  const change = { before: etcd, after: etcd, stopsMembers: true, sendsSigterm: members.length === 1 };
+  return findConflictsOfChange(search, change).map((conflict) => `warning: ${describeConflict(conflict)}`);
 }
 
 function authenticationOf(access: AuthSettings | undefined): EtcdSetup['authentication'] {

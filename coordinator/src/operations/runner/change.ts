@@ -16,6 +16,8 @@ export interface Change<Observed, Plan, Result> {
   readonly interruptsMembers: boolean;
   /** If true, the plan names the units that depend on etcd on the outline's nodes. Defaults to `interruptsMembers`. */
   readonly affectsDependents?: boolean;
+  /** If true, the plan warns about a Patroni that a member's stop endangers. A change of etcd's settings does that itself. */
+  readonly warnsAboutPatroni?: boolean;
   /**
    * If true, the change waits for automatic maintenance to finish and blocks it until the change ends. Must be false
    * for a repair, which must never wait.

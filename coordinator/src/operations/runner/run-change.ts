@@ -13,6 +13,7 @@ import { dependentUnitWarnings } from '../../cluster/agents/plan/dependents.js';
 import { connectToAgents, withAgents } from '../../cluster/agents/query-agents.js';
 import { queryDependentUnits } from '../../cluster/agents/query-dependents.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
+import { patroniWarningsForStop } from '../../cluster/patroni/observe-patroni.js';
 import { type Cluster, readCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { refuseStaleState } from '../../cluster/specs/publish-specs.js';
 import { auditFailure } from '../../store/audit/audit.js';
@@ -100,6 +101,8 @@ class Run<O, P, R> implements ResourceScope {
     const { steps, refusal } = first.outline;
     const rehearsal = steps.length === 0 ? undefined : change.rehearse?.(first.plan, first.observed);
     const warnings = [...((await rehearsal) ?? []), ...(await this.dependentWarnings(first.outline))];
+    if (change.warnsAboutPatroni === true && steps.length > 0)
+      warnings.push(...(await patroniWarningsForStop(await readCluster(this.state))));
     const stopped = {
       observed: first.observed,
       plan: first.plan,

@@ -31,8 +31,8 @@ export function findPatroniConflicts(search: PatroniSearch, change: EtcdChange):
         id,
         severity: known.severity === 'certain' ? ifCertain : known.severity,
         message: `${summarizeClusters(clusters.map(describeCluster), '; ')}: ${known.text}`,
-        before: known.before(clusters, change.after),
-        after: known.after?.(clusters) ?? [],
+        before: known.before(clusters, change),
+        after: known.after?.(clusters, change) ?? [],
       },
     ];
   });

@@ -13,6 +13,7 @@ import { patronictlCommands, summarizeClusters } from './patronictl.js';
 export interface EtcdChange {
   readonly before: EtcdSetup;
   readonly after: EtcdSetup;
+  readonly stopsMembers?: boolean;
   /** Whether members are stopped with SIGTERM, as in an adoption or the restart of a single member. */
   readonly sendsSigterm?: boolean;
 }
@@ -26,9 +27,9 @@ export interface KnownConflict {
   applies(change: EtcdChange, cluster: RunningPatroni): boolean;
   readonly text: string;
   /** The steps to take first. */
-  before(clusters: readonly RunningPatroni[], etcd: EtcdSetup): string[];
+  before(clusters: readonly RunningPatroni[], change: EtcdChange): string[];
   /** The steps that follow the change. */
-  after?(clusters: readonly RunningPatroni[]): string[];
+  after?(clusters: readonly RunningPatroni[], change: EtcdChange): string[];
 }
 
 /** These releases log in before they list members or renew a lease, and parse the errors of etcd 3.6. */
@@ -87,6 +88,17 @@ export const knownConflicts = {
       ...patronictlCommands('resume --wait', prefixesOf(clusters)),
     ],
   },
+  renewalWithStaleToken: {
+    severity: 'warning',
+    source: 'https://github.com/patroni/patroni/pull/3580',
+    isFixedInPatroni: true,
+    // Another member does not know a token that predates its restart, or that was last used there five minutes ago.
+    applies: ({ after }) => after.authentication === 'enabled' && requiresLogin(after),
+    text: `with authentication on this etcd release, an unpaused Patroni can demote its primary whenever its etcd member stops or fails; upgrade it to ${fixedReleases}`,
+    before: (clusters, { stopsMembers }) => (stopsMembers ? pause(clusters) : []),
+    after: (clusters, { stopsMembers }) =>
+      stopsMembers ? patronictlCommands('resume --wait', prefixesOf(clusters)) : [],
+  },
   memberListForRootOnly: {
     severity: 'warning',
     source: 'https://github.com/etcd-io/etcd/pull/21538',
@@ -129,7 +141,7 @@ export const knownConflicts = {
     applies: ({ after: { electionTimeoutMs = 0 } }, { retryTimeoutSeconds, ttlSeconds }) =>
       1_000 * Math.min(retryTimeoutSeconds, ttlSeconds / 2) <= 2 * electionTimeoutMs,
     text: "Patroni's retry_timeout or ttl is too short for an etcd election, which can take twice the election timeout, so the loss of etcd's leader can demote the primary",
-    before(clusters, { electionTimeoutMs = 0 }) {
+    before(clusters, { after: { electionTimeoutMs = 0 } }) {
       // This also covers one split vote.
       const retry = Math.ceil((4 * electionTimeoutMs) / 1_000);
       const ttl = Math.max(

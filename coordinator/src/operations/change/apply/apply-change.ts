@@ -145,14 +145,17 @@ export function applyChange(
         .filter(({ name }) => plan.joining.includes(name))
         .concat(plan.rebuilt);
       const hasNewNames = dnsNamesOf(arriving).length > 0;
+      const removes = plan.removeFirst.length + plan.removeLast.length + plan.leaving.length > 0;
+      const checkPatroni = async () =>
+        (changesEtcd || removes) && live !== undefined ? patroniWarnings(cluster, target, plan, live) : [];
       if (nodes.length + plan.certify.length === 0 && !hasNewNames && plan.hardening === undefined)
-        return undefined;
+        return removes ? checkPatroni() : undefined;
       return checkWalMoves(cluster.nodeAddresses, connections.links).then(async (ofWal) => {
         if (hasNewNames) await checkNameResolution(context.stateDir, connections.links, arriving);
         const warnings = [
           ...ofWal,
           ...(await clientWarnings(cluster, target, connections)),
-          ...(changesEtcd && live !== undefined ? await patroniWarnings(cluster, target, plan, live) : []),
+          ...(await checkPatroni()),
           ...(await rehearseTopology(context, {
             connections: { links: connections.links, failures: [] },
             topology: target,
@@ -351,12 +354,13 @@ async function clientWarnings(
 async function patroniWarnings(
   cluster: Cluster,
   target: ParsedTopology['topology'],
-  { restarts, voters }: LiveApplyPlan,
+  { restarts, removeFirst, removeLast, leaving, voters }: LiveApplyPlan,
   { state }: LiveClusterFacts,
 ): Promise<string[]> {
   const { search, etcd } = await observePatroni(cluster, state.members);
   const sendsSigterm = voters.before === 1 && restarts.length > 0;
-  const change = { before: etcd, after: etcdSetupOf(target, etcd), sendsSigterm };
+  const stopsMembers = [restarts, removeFirst, removeLast, leaving].some((nodes) => nodes.length > 0);
+  const change = { before: etcd, after: etcdSetupOf(target, etcd), stopsMembers, sendsSigterm };
   return findConflictsOfChange(search, change).map((conflict) => `warning: ${describeConflict(conflict)}`);
 }
 

@@ -65,6 +65,7 @@ export function replaceMemberChange(
   return {
     action: 'member replace',
     interruptsMembers: true,
+    warnsAboutPatroni: true,
     excludesMaintenance: false,
     duringAdoption: 'refused',
     urgent: true,

@@ -29,6 +29,7 @@ export function restartChange(
   return {
     action: 'restart',
     interruptsMembers: true,
+    warnsAboutPatroni: true,
     excludesMaintenance: true,
     duringAdoption: 'onceTaken',
     async observe(scope) {

@@ -81,7 +81,9 @@ describe('an upgrade from etcd 3.5 to 3.6', () => {
     for (const each of cluster.nodes) each.set({ version: '3.6.8', installedVersion: '3.6.9' });
     const { kind, warnings } = await upgrade();
     expect(kind).toBe('done');
-    expect(warnings[0]).toMatch(/\/service\/db\/ \(pg1 3.0.2\).*only to the root role/);
+    expect(warnings.join('\n')).toMatch(
+      /\(pg1 3.0.2\)[\s\S]*patronictl pause --wait db[\s\S]*only to the root role/,
+    );
   });
 
   test('needs confirmation, saves a snapshot, restarts each member and records the version', async () => {

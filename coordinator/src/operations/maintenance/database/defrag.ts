@@ -39,6 +39,7 @@ export function defragChange(
   return {
     action: 'defrag',
     interruptsMembers: true,
+    warnsAboutPatroni: true,
     affectsDependents: false,
     excludesMaintenance: true,
     duringAdoption: 'onceTaken',

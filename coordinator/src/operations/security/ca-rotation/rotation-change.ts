@@ -74,6 +74,7 @@ interface Rotated {
 export class CaRotationChange implements Change<Observed, CaRotationPlan, Rotated> {
   readonly action: string;
   readonly interruptsMembers = true;
+  readonly warnsAboutPatroni = true;
   readonly excludesMaintenance = true;
   readonly duringAdoption = 'refused';
   private rehearsed!: PreparedRotationStage;

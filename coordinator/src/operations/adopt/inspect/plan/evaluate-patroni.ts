@@ -20,8 +20,10 @@ export function evaluatePatroni(
         message,
       );
       const steps =
-        id === 'abortedRenewal' ? [...before, 'adopt the cluster', ...after] : [...before, ...after];
-      return { ...finding, fix: steps.join('\n') };
+        before.length > 0 && after.length > 0
+          ? [...before, 'adopt the cluster', ...after]
+          : [...before, ...after];
+      return { ...finding, fix: steps.join('\n') || null };
     },
   );
 }
@@ -47,5 +49,5 @@ export function adoptionAsChange(
     gatewayHasIdentity: identifiesClients && clientURLs.every((url) => url.startsWith('https:')),
     electionTimeoutMs: Number(etcdSettingValue(agentView, 'ETCD_ELECTION_TIMEOUT')) || undefined,
   };
-  return { before: etcd, after: etcd, sendsSigterm: true };
+  return { before: etcd, after: etcd, stopsMembers: true, sendsSigterm: true };
 }

@@ -195,9 +195,12 @@ function patroniWarnings({ patroni, target, members }: UpgradeFacts): string[] {
   if (patroni === undefined) return [];
   const { search, etcd } = patroni;
   const after = { ...etcd, versions: [target.version], mayBePackaged: target.sha256 === undefined };
-  return findConflictsOfChange(search, { before: etcd, after, sendsSigterm: members.length === 1 }).map(
-    describeConflict,
-  );
+  return findConflictsOfChange(search, {
+    before: etcd,
+    after,
+    stopsMembers: true,
+    sendsSigterm: members.length === 1,
+  }).map(describeConflict);
 }
 
 function warningsOf(
