@@ -66,7 +66,7 @@ export async function startAgent(
   const snapshotDirectory = new SnapshotDirectoryWatch(host, reconciler.healer);
   snapshotDirectory.onSpec(spec);
   setFileGate(snapshotDirectory.gate);
-  // Nothing is awaited after the port opens, so no request arrives before the other parts exist.
+  // Nothing is awaited after the port opens, so no request arrives before `agent` and `reports` exist.
   const listener = await openListener(host, identity(), reconciler.mutex, {
     serve: (caller) => serveCaller(agent, caller),
     onRequest: (arrival, request, response) => reports.parts.metrics.handle(arrival, request, response),

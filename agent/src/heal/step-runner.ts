@@ -77,7 +77,7 @@ export class StepRunner {
     const { spec, observed, observation, plan } = assessment;
     const { rule, step } = plan.decision!;
     let delayMs = busyMs;
-    // The claim must be visible to the peers before they are observed again (see plan/defrag-rules.ts).
+    // The claim must be visible to the peers before they are observed again (see plan/maintenance/defrag-rules.ts).
     this.observer.maintenance.isClaiming = step.kind === 'defragment';
     try {
       if (stepsRequiringLock.has(step.kind) && observed.cluster.kind === 'known') {

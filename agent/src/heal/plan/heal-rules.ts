@@ -2,8 +2,9 @@
  * The table of healing rules. plan-heal.ts evaluates them in this order until one returns a step or blocks the others.
  *
  * To add a rule:
- * 1. Declare its name in packages/protocol/src/conditions, and its problem in packages/protocol/src/problems.
- * 2. Write it as a pure function that returns one of the outcomes in step.ts, and add it to a group below.
+ * 1. Declare its condition and its problem, as docs/dev/conditions.md describes.
+ * 2. Write a pure function that returns an outcome from step.ts, and add it to a group below. Set `alwaysReports` if `status`
+ *    must also show it after an earlier rule has acted or blocked.
  * 3. List it at the same position in docs/reference/healing-rules.md.
  */
 import type { WaitRule } from '@etcd-agent/protocol';
@@ -50,7 +51,7 @@ export interface HealRule extends PauseTraits {
    * Its reports promise no step, so the diagnosis also gets them after an earlier rule has ended the plan. A function limits
    * that; `last` is the earlier rule.
    */
-  readonly reportsOnly?: true | ((observed: ObservedState, last: string) => boolean);
+  readonly alwaysReports?: true | ((observed: ObservedState, last: string) => boolean);
   /** While it ends the plan, etcd is stopped on purpose or its cluster is being replaced, so no later rule reports. */
   readonly marksPlannedWork?: true;
 }
@@ -66,26 +67,27 @@ export const healRules: Readonly<Record<string, HealRule>> = {
   operation: { evaluate: operationRule, marksPlannedWork: true },
   stopFormer: { evaluate: stopPreviousClusterRule, marksPlannedWork: true, stepDespitePause: 'stopEtcd' },
 
-  // These faults make a repair wrong or impossible, so they precede every repair, including one in progress.
+  // These precede a repair in progress, so that it cannot hide them. Only `wrongAddress` and `filesHidden` can block; the
+  // guards of each step enforce the others.
   dataDisputed: { evaluate: dataDisputedRule },
   dnsFailure: { evaluate: dnsFailureRule },
   wrongAddress: { evaluate: wrongAddressRule },
-  accessDenied: { evaluate: accessDeniedRule, reportsOnly: true },
-  filesHidden: { evaluate: hiddenFilesRule, reportsOnly: true },
-  damagedDatabase: { evaluate: damagedDatabaseRule, reportsOnly: true },
+  accessDenied: { evaluate: accessDeniedRule, alwaysReports: true },
+  filesHidden: { evaluate: hiddenFilesRule, alwaysReports: true },
+  damagedDatabase: { evaluate: damagedDatabaseRule, alwaysReports: true },
 
   // A repair in progress precedes the rules below, which would take its intermediate states for new faults.
   resumeRepair: { evaluate: resumeRepairRule },
 
-  // The member's identity, files and history are settled before a replacement, which could move the only correct copy aside.
+  // The member's identity, files and history are checked before a replacement, which could move the only correct copy aside.
   foreignData: { evaluate: foreignDataRule },
   adoptMember: { evaluate: adoptMemberRule, startStep: 'adoptMember' },
   restoreFiles: { evaluate: restoreFilesRule, startStep: 'restoreFiles', skippableStep: 'restoreFiles' },
-  membersDiverged: { evaluate: membersDivergedRule, reportsOnly: true },
+  membersDiverged: { evaluate: membersDivergedRule, alwaysReports: true },
   writesLost: { evaluate: writesLostRule, stepDespitePause: 'stopEtcd' },
 
-  // Replacements precede a start, so that etcd never starts on bad data. The two stops concern only an etcd that has lost
-  // WAL entries and has not served yet, so they interrupt no client.
+  // A member that must be replaced should not be started, so these precede a start. Their `stopEtcd` concerns only an etcd
+  // that has lost WAL entries and has not served yet, so it interrupts no client.
   rejoinFormer: { evaluate: replacementRule('rejoinFormer') },
   rejoinMisled: { evaluate: replacementRule('rejoinMisled') },
   rejoinReplaced: { evaluate: replacementRule('rejoinReplaced') },
@@ -96,26 +98,26 @@ export const healRules: Readonly<Record<string, HealRule>> = {
   rejoinHashDiffers: { evaluate: replacementRule('rejoinHashDiffers', { runsMeanwhile: true }) },
   replaceMember: { evaluate: replacementRule('replaceMember', { runsMeanwhile: true }) },
 
-  // No rule has objected to the data, so these keep the local member serving before the agent attends to the cluster.
+  // No earlier rule has blocked, so these keep the local member serving.
   startEtcd: { evaluate: startEtcdRule, startStep: 'startEtcd' },
   moveSlowLeader: { evaluate: moveSlowLeaderRule, skippableStep: 'transferLeadership' },
   unhang: { evaluate: restartHungEtcdRule },
-  etcdCrashes: { evaluate: etcdCrashesRule, reportsOnly: areCrashesRelevant },
+  etcdCrashes: { evaluate: etcdCrashesRule, alwaysReports: areCrashesRelevant },
   promoteLearner: { evaluate: promoteLearnerRule },
 
-  // The cluster's membership and alarms come next, because they can wait for the local member, but maintenance cannot precede them.
+  // The cluster's membership and alarms follow, because every agent can attend to them, but only this one to its member.
   disarmCorrupt: { evaluate: disarmCorruptRule },
   removeOrphan: { evaluate: removeOrphanRule },
-  quorumLost: { evaluate: quorumLostRule, reportsOnly: true },
-  noSpace: { evaluate: noSpaceRule, reportsOnly: true },
-  hostSilent: { evaluate: hostUnreachableRule, reportsOnly: true },
+  quorumLost: { evaluate: quorumLostRule, alwaysReports: true },
+  noSpace: { evaluate: noSpaceRule, alwaysReports: true },
+  hostSilent: { evaluate: hostUnreachableRule, alwaysReports: true },
   memberRows: { evaluate: memberRecordsRule },
 
   // Maintenance is last, because it must never delay a repair. Each step frees the space that the next one depends on.
   compactHistory: { evaluate: compactHistoryRule },
   defragment: { evaluate: defragmentRule },
   disarmNoSpace: { evaluate: disarmNoSpaceRule },
-  quotaFull: { evaluate: quotaFullRule, reportsOnly: true },
+  quotaFull: { evaluate: quotaFullRule, alwaysReports: true },
 } satisfies Partial<Record<WaitRule, HealRule>>;
 
 function operationRule(observed: ObservedState): HealOutcome {

@@ -50,10 +50,10 @@ export function waitsAndReports(plan: HealPlan | undefined): WaitReason[] {
 
 function laterReport(
   observed: ObservedState,
-  { evaluate, reportsOnly }: HealRule,
+  { evaluate, alwaysReports }: HealRule,
   last: string,
 ): WaitReason[] {
-  if (reportsOnly !== true && !reportsOnly?.(observed, last)) return [];
+  if (alwaysReports !== true && !alwaysReports?.(observed, last)) return [];
   const outcome = evaluate(observed);
   return outcome.kind === 'waiting' ? [outcome.waiting] : [];
 }

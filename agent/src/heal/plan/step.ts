@@ -113,7 +113,7 @@ export function stepOutcome(
 }
 
 /**
- * Reports why a rule cannot act yet. Later rules are still evaluated. `name` must be declared in `conditions/` in
+ * Reports a condition, or why a rule cannot act yet. Later rules are still evaluated. `name` must be declared in `conditions/` in
  * packages/protocol.
  */
 export function reportOutcome(name: WaitName, reason: string, evidence: DecisionEvidence = {}): HealOutcome {

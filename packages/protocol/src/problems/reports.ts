@@ -63,6 +63,7 @@ export const slownessReports = {
   },
 } satisfies Record<string, CatalogEntry>;
 
+/** Reports that do not explain an outage. `status` shows each once, with the nodes that report it. */
 export const nodeReports = {
   accessDenied: {
     cause: 'etcd authentication is rejecting the agents',
@@ -178,7 +179,10 @@ export const nodeReports = {
   },
 } satisfies Record<string, CatalogEntry>;
 
-/** An agent's reports on the cluster and on other nodes. The coordinator observes these itself, and has better steps. */
+/**
+ * `coordinator status` never shows an agent's report from this group, because it observes these itself and has better steps. A
+ * problem that only the agents detect belongs in `nodeReports`, even if it concerns the whole cluster.
+ */
 export const clusterReports = {
   quorumLost: {
     cause: 'too few members are running, or reach each other, to form a quorum',

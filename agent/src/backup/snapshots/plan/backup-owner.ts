@@ -4,9 +4,9 @@
  *
  * - etcd derives the first *member IDs* from the cluster token and the peer URLs. A replaced member gets a new one.
  * - etcd derives the *cluster ID* from those first member IDs. It survives replacements, but not a restore.
- * - We choose a random *incarnation ID* at each bootstrap and restore. It is `bootstrapId` in stored and wire data, and
- *   `incarnationId` elsewhere.
- * - A *history ID* is the incarnation ID followed by the cluster ID.
+ * - We choose a random *incarnation ID* at each bootstrap and restore. It is `bootstrapId` in stored and wire data and the
+ *   types that mirror them, and `incarnationId` elsewhere.
+ * - A *history ID* is the incarnation ID followed by the cluster ID; see `historyIdOf`.
  *
  * A database contains only member IDs, so the history that wrote a snapshot is recorded next to it.
  */
