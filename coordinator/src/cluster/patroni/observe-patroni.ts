@@ -1,5 +1,6 @@
 /** Reads the facts about a managed cluster that the table of Patroni conflicts needs. */
 import type { AuthSettings } from '@etcd-agent/etcd';
+import { Failure } from '../../base/failure.js';
 import { runningVersions } from '../agents/plan/versions.js';
 import { tryReadAuthState } from '../auth/auth-state.js';
 import { LiveKeyReader } from '../members/live-key-reader.js';
@@ -24,8 +25,14 @@ export async function observePatroni(
   const nodeAddresses = cluster.nodeAddresses.filter(({ name }) =>
     members.some(({ node, healthy }) => node === name && healthy),
   );
-  const reader = await LiveKeyReader.open({ ...cluster, nodeAddresses });
-  const search = await findPatroniClusters(reader).finally(() => reader.close());
+  const search = await LiveKeyReader.open({ ...cluster, nodeAddresses }).then(
+    (reader) => findPatroniClusters(reader).finally(() => reader.close()),
+    (error: unknown) => {
+      // A repair through the agents does not need the operator's certificate.
+      if (!(error instanceof Failure)) throw error;
+      return { clusters: [], problem: error.parts.what };
+    },
+  );
   const access =
     search.clusters.length === 0
       ? undefined
