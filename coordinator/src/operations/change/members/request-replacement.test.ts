@@ -4,6 +4,7 @@ import { silentContext } from '../../../base/context.js';
 import * as connect from '../../../cluster/link/connect.js';
 import { connectToNodes } from '../../../cluster/link/connect.js';
 import { ResponseLostError } from '../../../cluster/link/dial-error.js';
+import { LiveKeyReader } from '../../../cluster/members/live-key-reader.js';
 import { readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { publishSpecs } from '../../../cluster/specs/publish-specs.js';
 import { readAuditLog } from '../../../store/audit/audit-log.js';
@@ -19,6 +20,7 @@ import { replaceMemberChange } from './request-replacement.js';
 beforeEach(() => {
   vi.spyOn(authority, 'readLinkCredentials').mockResolvedValue(undefined as never);
   vi.spyOn(authority, 'readAdminCredentials').mockResolvedValue(undefined as never);
+  vi.spyOn(LiveKeyReader, 'open').mockResolvedValue(LiveKeyReader.withoutQuorum());
   vi.spyOn(connect, 'connectToNodes');
   return () => vi.restoreAllMocks();
 });
