@@ -262,7 +262,6 @@ function defineTests(lab: Lab): void {
         .toMatch(/^0 [\s\S]*recentOutage/);
       const events = await coordinator('events --since 5m');
       expect(events).toMatch(new RegExp(`outage.*${primary.name}.*reboot`));
-      process.stderr.write(await coordinator('status'));
     },
   );
 }
