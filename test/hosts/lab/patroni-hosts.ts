@@ -4,7 +4,7 @@ import { expect } from 'vitest';
 import { pollUntil, waitMsMax } from './commands.js';
 import type { LabHost } from './host.js';
 
-export const patroniConfigFile = '/etc/patroni/config.yml';
+const patroniConfigFile = '/etc/patroni/config.yml';
 
 /** Commits a row twice a second, and logs its ID or the error. */
 const writeLoop = `while :; do psql -qAt "$0" -c 'insert into t default values returning id' >> "$1" 2>&1; sleep 0.5; done`;
