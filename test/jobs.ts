@@ -217,7 +217,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/input-interrupt.test.ts': 50,
   'test/integration/inspect.test.ts': 60,
   'test/integration/patroni-keys.test.ts': 30,
-  'test/integration/suspended-status.test.ts': 40,
+  'test/integration/suspended-status.test.ts': 70,
   'test/integration/install-packages.test.ts': 10,
   'test/integration/kube-apiserver.test.ts': 120,
   'test/integration/kubernetes-undo.test.ts': 660,

@@ -4,7 +4,7 @@ import { describeOutcome, rotatingEtcdVersion } from '../support/index.js';
 import { sleep } from '../support/wait.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
-test('status that is suspended for 6 s at any point reports neither a lost quorum nor failed writes', async () => {
+test('status that is suspended for 20 s at any point reports neither an outage nor unreachable hosts', async () => {
   const world = await HealingWorld.start({ version: rotatingEtcdVersion('3.6.18') });
   onTestFinished(() => world.close());
   const { cluster } = world;
@@ -20,12 +20,12 @@ test('status that is suspended for 6 s at any point reports neither a lost quoru
     status.kill('SIGSTOP');
     stopped.push(status);
   }
-  await sleep(6_000);
+  await sleep(20_000);
   for (const status of stopped) {
     status.kill('SIGCONT');
     const outcome = await status.ended;
-    expect(['serving', 'degraded', 'unknown'], describeOutcome(outcome)).toContain(
-      JSON.parse(outcome.stdout).verdict,
-    );
+    // A busy test machine can make a member slow, which is exit code 3.
+    expect([0, 3], describeOutcome(outcome)).toContain(outcome.code);
+    expect(['serving', 'degraded', 'unknown']).toContain(JSON.parse(outcome.stdout).verdict);
   }
 });

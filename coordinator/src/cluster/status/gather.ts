@@ -4,6 +4,7 @@ import { certificateSha256, splitCertificates } from '@etcd-agent/pki';
 import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { Failure } from '../../base/failure.js';
+import { repeatAfterStall } from '../../base/repeat-after-stall.js';
 import { runningCommand } from '../../store/audit/audit-log.js';
 import { exposedKeyFiles, readAdminCredentials } from '../../store/ca/authority.js';
 import { type CertificateRow, certificateRowOf } from '../../store/ca/ledger/certificate-row.js';
@@ -85,10 +86,15 @@ export async function gatherStatus(
   cluster: Cluster,
   connections?: AgentConnections,
 ): Promise<ClusterStatusInputs> {
-  return {
-    ...(await gatherClusterFacts(cluster, connections)),
-    stateDir: await gatherStateDirFacts(cluster),
-  };
+  const facts = await repeatAfterStall(() => gatherClusterFacts(cluster, connections), hasFailedQuery);
+  return { ...facts, stateDir: await gatherStateDirFacts(cluster) };
+}
+
+function hasFailedQuery({ agents, observed, unread = [] }: ClusterStatusInputs): boolean {
+  const hasFailedMember = observed?.endpoints.some(
+    ({ health, writeError }) => health.kind !== 'healthy' || writeError !== undefined,
+  );
+  return hasFailedMember === true || agents.reports.length < agents.rows.length || unread.length > 0;
 }
 
 /** Omits the facts about the state directory, and therefore works if its backup files are unreadable. */

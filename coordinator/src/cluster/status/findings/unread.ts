@@ -23,7 +23,7 @@ export function findUnreadFacts({ facts, reports }: ClusterSummary): ClusterProb
       nodes,
       severity: mayHideProblem ? 'warning' : 'note',
       cause: `cannot read ${[...subjects].join(', ')}`,
-      consequence: `A ${mayHideProblem ? 'problem' : 'note'} may be missing here`,
+      consequence: mayHideProblem ? 'This report may miss a problem' : 'This report may be incomplete',
       detail: [...new Set(unread.map(({ why }) => why))].join('\n'),
       actions: [
         nodes.length === 0
