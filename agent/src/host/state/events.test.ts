@@ -82,3 +82,11 @@ test('a damaged line counts only for the periods in which it can have been writt
     ['2025-12-31', '2026-01-02', '2026-01-04'].map((day) => events.damagedLines(Date.parse(day))),
   ).toEqual([2, 1, 0]);
 });
+
+test('an unreadable event log counts as damaged, and new events are kept in memory', async () => {
+  const path = directory;
+  const events = await openEventLog({ files: linuxFiles, clock: systemClock, log: silentLogger, path });
+  await events.record('done', 'outage', 'first');
+  expect(events.damagedLines(0)).toBe(1);
+  expect(events.read(0, 10).events).toMatchObject([{ message: 'first' }]);
+});

@@ -3,7 +3,7 @@
  * rotated by size, and one old file is kept. Sequence numbers keep increasing across restarts, so clients can tell
  * which events are new.
  */
-import type { Clock, Files, Logger } from '@etcd-agent/platform';
+import { type Clock, FileError, type Files, type Logger } from '@etcd-agent/platform';
 import { type AgentEvent, agentEventSchema, type DecisionEvidence } from '@etcd-agent/protocol';
 import { readOptionalText } from '../read-optional-text.js';
 
@@ -33,14 +33,21 @@ interface Options {
 /** Opens the event log and loads the existing events, skipping any lines truncated by a power failure. */
 export async function openEventLog({ files, clock, log, path }: Options): Promise<EventLog> {
   const rotatedPath = `${path}.1`;
-  const lines = [
-    ...parse(await readOptionalText(files, rotatedPath)),
-    ...parse(await readOptionalText(files, path)),
-  ];
+  /** The agent must start without its history, so an unreadable file counts as one damaged line. */
+  const readText = (file: string): Promise<string | undefined> =>
+    readOptionalText(files, file).catch((error: unknown) => {
+      if (!(error instanceof FileError)) throw error;
+      log.error({ err: error }, 'cannot read the event log');
+      return 'unreadable';
+    });
+  const text = await readText(path);
+  const lines = [...parse(await readText(rotatedPath)), ...parse(text)];
   const events = lines.filter((line) => line !== 'damaged');
   const damagedBeforeMs = damageTimes(lines, clock.now().getTime());
+  if (damagedBeforeMs.length > 0)
+    log.warn({ path, lines: damagedBeforeMs.length }, 'skipped damaged lines in the event log');
   let newest = events.at(-1)?.seq ?? 0;
-  let bytes = (await readOptionalText(files, path))?.length ?? 0;
+  let bytes = text?.length ?? 0;
   /**
    * Serializes appends. Otherwise, when the file reaches its size limit, two concurrent appends could each rotate it,
    * and events would be lost.
