@@ -15,8 +15,11 @@ const register = (prefix: string) =>
 async function inspect() {
   const env = await world.cluster.etcdctlVariables();
   const { stdout } = await world.cluster.coordinator(['adopt', 'inspect', '-o', 'json'], { env });
-  const { findings, patroni } = JSON.parse(stdout) as { findings: { id: string }[]; patroni: object[] };
-  return { ids: findings.map(({ id }) => id), patroni };
+  const { findings, patroni } = JSON.parse(stdout) as {
+    findings: { id: string; fix: string }[];
+    patroni: object[];
+  };
+  return { ids: findings.map(({ id }) => id), findings, patroni };
 }
 
 beforeAll(async () => {
@@ -35,7 +38,8 @@ test('adopt inspect finds Patroni in any namespace, and reports a stacked etcd o
   await register('/x/y/db/');
   await world.put('/x/y/db/config', '{"ttl":"40","retry_timeout":15,"pause":false}');
   await world.etcdctl('put', '/other/members/a', '{"role":"web"}', `--lease=${lease}`);
-  const { ids, patroni } = await inspect();
+  const { ids, findings, patroni } = await inspect();
+  expect(findings.find(({ id }) => id === 'authenticationDisabled')!.fix).toContain('can demote a Patroni');
   expect(ids).not.toContain('stackedControlPlane');
   expect(ids).toEqual(expect.arrayContaining(['patroniConflict', 'patroniSettings']));
   expect(patroni).toEqual([

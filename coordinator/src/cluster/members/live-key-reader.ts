@@ -28,7 +28,7 @@ export class LiveKeyReader {
   problem: string | undefined;
 
   private constructor(private readonly client: Client | undefined) {
-    if (client === undefined) this.problem = 'the current cluster serves no reads';
+    if (client === undefined) this.problem = 'no member of the current cluster has answered a read';
   }
 
   /** For a cluster that is known to have no quorum, where `open` would wait for its timeout. */

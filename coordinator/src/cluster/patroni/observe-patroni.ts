@@ -8,7 +8,7 @@ import { desiredNodes } from '../record/bootstrapped-record.js';
 import type { Cluster } from '../record/open-cluster.js';
 import { readClusterRecord } from '../record/open-cluster.js';
 import { findPatroniClusters } from './find-patroni.js';
-import { describeConflict, findConflictsOfChange } from './plan/conflicts.js';
+import { findConflictsOfChange, type PatroniConflict } from './plan/conflicts.js';
 import { type EtcdSetup, etcdSetupOf, type PatroniObservation } from './plan/facts.js';
 
 interface ObservedMember {
@@ -42,7 +42,7 @@ export async function observePatroni(
 }
 
 /** For a change that stops members but keeps their settings. It needs no observation of the members. */
-export async function patroniWarningsForStop(cluster: Cluster): Promise<string[]> {
+export async function findConflictsOfStop(cluster: Cluster): Promise<PatroniConflict[]> {
   const record = await readClusterRecord(cluster.state);
   if (record?.completedAt === undefined) return [];
   const members = desiredNodes(cluster.nodeAddresses, record).map(({ name }) => ({
@@ -52,7 +52,7 @@ export async function patroniWarningsForStop(cluster: Cluster): Promise<string[]
   }));
   const { search, etcd } = await observePatroni(cluster, members);
   const change = { before: etcd, after: etcd, stopsMembers: true, sendsSigterm: members.length === 1 };
-  return findConflictsOfChange(search, change).map((conflict) => `warning: ${describeConflict(conflict)}`);
+  return findConflictsOfChange(search, change);
 }
 
 function authenticationOf(access: AuthSettings | undefined): EtcdSetup['authentication'] {

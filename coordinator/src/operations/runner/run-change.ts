@@ -13,7 +13,8 @@ import { dependentUnitWarnings } from '../../cluster/agents/plan/dependents.js';
 import { connectToAgents, withAgents } from '../../cluster/agents/query-agents.js';
 import { queryDependentUnits } from '../../cluster/agents/query-dependents.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
-import { patroniWarningsForStop } from '../../cluster/patroni/observe-patroni.js';
+import { findConflictsOfStop } from '../../cluster/patroni/observe-patroni.js';
+import { describeConflict } from '../../cluster/patroni/plan/conflicts.js';
 import { type Cluster, readCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { refuseStaleState } from '../../cluster/specs/publish-specs.js';
 import { auditFailure } from '../../store/audit/audit.js';
@@ -101,8 +102,9 @@ class Run<O, P, R> implements ResourceScope {
     const { steps, refusal } = first.outline;
     const rehearsal = steps.length === 0 ? undefined : change.rehearse?.(first.plan, first.observed);
     const warnings = [...((await rehearsal) ?? []), ...(await this.dependentWarnings(first.outline))];
-    if (change.warnsAboutPatroni === true && steps.length > 0)
-      warnings.push(...(await patroniWarningsForStop(await readCluster(this.state))));
+    const stopsMembers = change.warnsAboutPatroni === true && steps.length > 0;
+    const conflicts = stopsMembers ? await findConflictsOfStop(await readCluster(this.state)) : [];
+    warnings.push(...conflicts.map((conflict) => `warning: ${describeConflict(conflict)}`));
     const stopped = {
       observed: first.observed,
       plan: first.plan,
@@ -130,6 +132,9 @@ class Run<O, P, R> implements ResourceScope {
     const result = await (change.excludesMaintenance
       ? withMaintenancePaused(this.context, change, execute)
       : execute());
+    // The warning has scrolled away by now, and a forgotten pause disables the failover.
+    for (const step of conflicts.flatMap(({ after }) => after))
+      this.context.terminal.show(`now, for Patroni: ${step}`);
     return {
       kind: 'done',
       observed: current.observed,

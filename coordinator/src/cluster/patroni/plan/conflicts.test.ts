@@ -106,7 +106,7 @@ test('SIGTERM endangers only an unpaused Patroni on etcd before 3.5.18', () => {
     summary([patroniOf(['4.1.6'], { isPaused })], etcdOf(version), etcdOf(version), true);
   expect([stop('3.4.23', false), stop('3.4.23', true), stop('3.5.18', false)]).toEqual([
     ['abortedRenewal warning'],
-    [],
+    ['paused note'],
     [],
   ]);
 });

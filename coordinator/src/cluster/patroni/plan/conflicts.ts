@@ -39,7 +39,7 @@ export function findPatroniConflicts(search: PatroniSearch, change: EtcdChange):
   const isAuthUnknown = search.clusters.length > 0 && change.after.authentication === 'unknown';
   const problem = search.problem ?? (isAuthUnknown ? 'the authentication settings cannot be read' : null);
   if (problem === null) return conflicts;
-  const message = `conflicts with Patroni were not checked, because ${problem}; if you run Patroni, see docs/guides/patroni.md#known-conflicts`;
+  const message = `the search for conflicts with Patroni is incomplete, because ${problem}; if you run Patroni, see docs/guides/patroni.md#known-conflicts`;
   return [...conflicts, { id: 'unreadable', severity: 'warning', message, before: [], after: [] }];
 }
 

@@ -116,7 +116,7 @@ export const knownConflicts = {
       hasNewErrorFormat(after) &&
       (after.authentication === 'disabled' ||
         (after.authentication === 'unused' && !hasNewErrorFormat(before))),
-    text: `with a password but without authentication, Patroni before ${fixedReleases} cannot start again on etcd 3.6 or later, or on Debian's 3.5`,
+    text: `if Patroni before ${fixedReleases} has an etcd password, which cannot be checked from here, it cannot start again without authentication on etcd 3.6 or later, or on Debian's 3.5`,
     before: () => [],
     after: (clusters) => [
       onHosts(
@@ -149,6 +149,14 @@ export const knownConflicts = {
       );
       return editConfig(clusters, `--set ttl=${ttl} --set retry_timeout=${retry}`);
     },
+  },
+  paused: {
+    severity: 'note',
+    source: 'https://patroni.readthedocs.io/en/latest/pause.html',
+    applies: (_, { isPaused }) => isPaused,
+    // No command is given, because the change or restore that needed the pause says when it is safe to resume.
+    text: 'it is paused, so no replica replaces a failed primary until you resume it',
+    before: () => [],
   },
   noFailsafeMode: {
     severity: 'note',

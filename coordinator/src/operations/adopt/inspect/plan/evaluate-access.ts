@@ -8,8 +8,7 @@ export function* evaluateAccessSecurity(
   facts: InspectionFacts,
   members: readonly MatchedMember[],
 ): Generator<InspectionFinding> {
-  if (facts.authentication === 'disabled')
-    yield inspectionFinding('authenticationDisabled', null, 'authentication is disabled');
+  if (facts.authentication === 'disabled') yield disabledAuthentication(facts);
   for (const member of members) {
     yield* ports(facts, member);
     yield* certificates(member);
@@ -121,4 +120,12 @@ export function leafCertificates(member: MatchedMember, kind: 'client' | 'peer')
 /** Keeps the last occurrence of each certificate. */
 function distinct<T extends CertificateFacts>(all: readonly T[]): T[] {
   return [...new Map(all.map((each) => [each.sha256, each])).values()];
+}
+
+function disabledAuthentication({ patroni }: InspectionFacts): InspectionFinding {
+  const finding = inspectionFinding('authenticationDisabled', null, 'authentication is disabled');
+  if (patroni === undefined || (patroni.clusters.length === 0 && patroni.problem === null)) return finding;
+  const fix =
+    'Enabling it with etcdctl can demote a Patroni primary. Adopt the cluster, then follow the steps of coordinator auth enable --dry-run.';
+  return { ...finding, fix };
 }
