@@ -30,6 +30,13 @@ describe('a start of the etcd unit on the host while healing is paused', () => {
     expect(stepOf(observed({ ...after, pause, service: failed }))).toBeUndefined();
   });
 
+  it('ends the plan if the pause skips it, so that no later rule acts on a stopped member', () => {
+    const service = { ...refused, kind: 'failed' } as const;
+    const lost = { kind: 'unknown', why: 'no leader', responding: 1 } as const;
+    const { waiting } = planHeal(observed({ service, own: down, disk: checked, cluster: lost, pause }));
+    expect(waiting.at(-1)).toMatchObject({ rule: 'startEtcd', cause: 'notPaused' });
+  });
+
   it('first restores a damaged etcd.conf, which is only reported if etcd is already running', () => {
     const files = { kind: 'damaged', which: ['/etc/etcd/etcd.conf'] } as const;
     const after = { files, pause, own: down, disk: checked, cluster: cluster([0, 1, 2], [0, 1]) };

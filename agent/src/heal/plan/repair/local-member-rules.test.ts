@@ -156,6 +156,23 @@ describe('a stopped etcd with intact data', () => {
       },
     );
 
+    it('keeps waiting if the last quorum included one of two missing nodes', () => {
+      const peers = [peer(0), peer(1), unreachablePeer(3), unreachablePeer(4)];
+      const stepWithout = (absent: string[]) => {
+        const quorums = [{ by: 'etcd1', ageMs: 0, serving: [observed().localNode.memberId], absent }];
+        return plannedStep(withSomePeers({ quorums }, peers))?.kind;
+      };
+      expect([stepWithout(['etcd3']), stepWithout(['etcd3', 'etcd4'])]).toEqual([undefined, 'startEtcd']);
+    });
+
+    it('counts earlier isolation toward the wait only if the other members have a quorum', () => {
+      const alone = { durations: { alone: 600_000 } };
+      const none = [unreachablePeer(0), unreachablePeer(1)];
+      expectWaiting(withSomePeers({}, none, alone), /starts anyway in 60 s/);
+      const serving = { ...alone, cluster: cluster([0, 1, 2], [0, 1]) };
+      expect(plannedStep(withSomePeers({}, none, serving))?.kind).toBe('startEtcd');
+    });
+
     it('is started immediately if it cannot have formed a quorum with the unreachable nodes', () => {
       expect(plannedStep(withSomePeers({}, [peer(0), peer(1)]))).toEqual({
         kind: 'startEtcd',
