@@ -1,4 +1,5 @@
 /** Findings about who can connect: plaintext ports, authentication and certificates. */
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { isLoopback } from '../../../../store/topology/addresses.js';
 import type { CertificateFacts, InspectionFacts } from './facts.js';
 import { type InspectionFinding, inspectionFinding } from './finding-catalog.js';
@@ -125,7 +126,6 @@ function distinct<T extends CertificateFacts>(all: readonly T[]): T[] {
 function disabledAuthentication({ patroni }: InspectionFacts): InspectionFinding {
   const finding = inspectionFinding('authenticationDisabled', null, 'authentication is disabled');
   if (patroni === undefined || (patroni.clusters.length === 0 && patroni.problem === null)) return finding;
-  const fix =
-    'Enabling it with etcdctl can demote a Patroni primary. Adopt the cluster, then follow the steps of coordinator auth enable --dry-run.';
+  const fix = `Enabling it with etcdctl can demote a Patroni primary. Adopt the cluster, then follow the steps of: ${coordinator()} auth enable --dry-run`;
   return { ...finding, fix };
 }
