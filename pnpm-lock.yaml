@@ -84,8 +84,8 @@ importers:
         specifier: ^3.3.0
         version: 3.3.0(bare-buffer@3.7.4)
       zod:
-        specifier: ^4.6.7
-        version: 4.6.7
+        specifier: ^4.7.0
+        version: 4.7.0
 
   coordinator:
     dependencies:
@@ -126,8 +126,8 @@ importers:
         specifier: ^2.9.1
         version: 2.9.1
       zod:
-        specifier: ^4.6.7
-        version: 4.6.7
+        specifier: ^4.7.0
+        version: 4.7.0
 
   packages/etcd:
     dependencies:
@@ -144,8 +144,8 @@ importers:
         specifier: ^1.0.20
         version: 1.0.20
       zod:
-        specifier: ^4.6.7
-        version: 4.6.7
+        specifier: ^4.7.0
+        version: 4.7.0
 
   packages/page:
     dependencies:
@@ -162,8 +162,8 @@ importers:
         specifier: ^1.7.0
         version: 1.7.0
       zod:
-        specifier: ^4.6.7
-        version: 4.6.7
+        specifier: ^4.7.0
+        version: 4.7.0
 
   packages/platform:
     dependencies:
@@ -172,7 +172,7 @@ importers:
         version: 10.4.0
       systeminformation:
         specifier: ^6.8.1
-        version: 6.8.1
+        version: 6.8.2
       ws:
         specifier: ^8.23.4
         version: 8.23.4
@@ -180,8 +180,8 @@ importers:
   packages/protocol:
     dependencies:
       zod:
-        specifier: ^4.6.7
-        version: 4.6.7
+        specifier: ^4.7.0
+        version: 4.7.0
 
   packages/strict-yaml:
     dependencies:
@@ -189,8 +189,8 @@ importers:
         specifier: ^2.9.1
         version: 2.9.1
       zod:
-        specifier: ^4.6.7
-        version: 4.6.7
+        specifier: ^4.7.0
+        version: 4.7.0
 
   test:
     dependencies:
@@ -1747,8 +1747,8 @@ packages:
     resolution: {integrity: sha512-ErcwpJBYr8EfX/Br7JauOIGXoRE92w0hVtuS9j92UFgbATxA+WRSIZksSUDzEeItfWB/0QCEprTZT55RSINUHQ==}
     engines: {node: '>=22'}
 
-  systeminformation@6.8.1:
-    resolution: {integrity: sha512-iSucQ2v4ahRaHYBuo2eRZ8nlOp9xhDqfF2fE8eU3TyQ3e/7pLtTlUqTESs7h00AxpMhZkYfB6t8SoLCACWBXvg==}
+  systeminformation@6.8.2:
+    resolution: {integrity: sha512-WiIDKl6O60BpTP0vfS0OcXIcv7Zm21SnnlHt0J5hgOHTJF4K9+0ZqemLuvqc76UTS5CP+aykjC0LR1g0bdZlMA==}
     engines: {node: '>=20.0.0'}
     os: [darwin, linux, win32, freebsd, openbsd, netbsd, sunos, android]
     hasBin: true
@@ -1932,8 +1932,8 @@ packages:
     resolution: {integrity: sha512-GZtjxm/J/4TSxuL3FNYjCmLktBTnIw/rVmKSIyKeYAZpmJB2ig9VauCC5xsa82GNKVKDAqpOn3KVzNt0zmrU0g==}
     engines: {node: '>=12'}
 
-  zod@4.6.7:
-    resolution: {integrity: sha512-g8W2D2kU6a8untc053fX1uVBKzM7yqAxW/3zwk83+6RyF2+SKOuV+c0wBDhUwzV1PaGapmZH+rmcUzPf+3CGwg==}
+  zod@4.7.0:
+    resolution: {integrity: sha512-zfU+lGsAIx+GXunCQLufU2fNJjLfEOVv+zi69rXETHCUlo2q0K2vFF4G+7Pt1nHRFhDvkcM7rELnESVqXkAyHw==}
 
 snapshots:
 
@@ -2741,7 +2741,7 @@ snapshots:
       package-manager-detector: 1.11.0
       parse-standard-args: 0.3.0
       tinyexec: 1.6.0
-      zod: 4.6.7
+      zod: 4.7.0
     transitivePeerDependencies:
       - '@clack/prompts'
 
@@ -3114,7 +3114,7 @@ snapshots:
 
   strip-json-comments@5.1.0: {}
 
-  systeminformation@6.8.1: {}
+  systeminformation@6.8.2: {}
 
   tar-stream@3.3.0(bare-buffer@3.7.4):
     dependencies:
@@ -3271,4 +3271,4 @@ snapshots:
       y18n: 5.0.8
       yargs-parser: 21.1.1
 
-  zod@4.6.7: {}
+  zod@4.7.0: {}
