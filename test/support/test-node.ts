@@ -114,6 +114,7 @@ export class TestNode {
         env: { PATH: process.env.PATH, HOME: this.dir, ETCD_AGENT_TEST_TIMERS: this.timers, ...env },
       });
       child.unref();
+      child.once('exit', (code, signal) => this.reportDeath(code, signal));
       this.agent = child.pid!;
     } finally {
       closeSync(log);
@@ -128,6 +129,13 @@ export class TestNode {
       120_000,
     );
     return pid;
+  }
+
+  /** Tests stop agents with signals. Any other exit would otherwise show only as a timeout, after its log has been deleted. */
+  private reportDeath(code: number | null, signal: NodeJS.Signals | null): void {
+    if (code === 0 || signal === 'SIGKILL' || signal === 'SIGTERM') return;
+    const log = this.agentLog().split('\n').slice(-50).join('\n');
+    process.stderr.write(`the agent of ${this.name} died with ${signal ?? `exit code ${code}`}:\n${log}\n`);
   }
 
   /** Throws if the agent was never started. */
