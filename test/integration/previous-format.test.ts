@@ -20,6 +20,16 @@ const serveBucket = `
 RCLONE_CONFIG=/dev/null setpriv --pdeathsig KILL "$RCLONE" serve s3 --addr 127.0.0.1:9000 --auth-key fixture,fixture-secret s3 > s3.log 2>&1 &
 timeout 60 sh -c 'until grep -qs "Starting s3 server" s3.log; do sleep 0.2; done'`;
 
+/** Unlike `playground up`, this does not wait until every member is healthy. */
+const startAgentsOnly = `
+agents=
+trap 'kill $agents; wait; coordinator playground down --dir playground' EXIT
+for config in playground/etcd?/agent.yaml; do
+  sed -i "s|^etcdBinary:.*|etcdBinary: $ETCD|" $config
+  setpriv --pdeathsig KILL "$NODE" "$AGENT" run --config $config >> agents.log 2>&1 &
+  agents="$agents $!"
+done`;
+
 test.runIf(isRoot)(
   'a cluster, state export and snapshot saved by an earlier release (storage format 1) still work',
   () => {
@@ -370,6 +380,7 @@ test.runIf(isRoot)(
 
 test.runIf(isRoot)(
   'format 13 opens with its shared snapshot directory and a retired node, and its rotation of stolen CAs completes',
+  { tags: 'extended' },
   () => {
     const stdout = runFixture(
       13,
@@ -420,6 +431,41 @@ test.runIf(isRoot)(
   },
 );
 
+test.runIf(isRoot)(
+  'format 14 opens with its past outage, and the member with a rolled-back disk stays stopped until it is replaced',
+  () => {
+    const stdout = runFixture(
+      14,
+      '3.5.30',
+      `
+    keys() (eval "$(coordinator env)"; "$ETCDCTL" get key/ --prefix --print-value-only | xargs)
+    for attempt in $(seq 60); do
+      coordinator status > status.txt 2>&1 || true
+      if grep -q '2 of 3 voters healthy' status.txt && grep -q diskRolledBack status.txt; then break; fi
+      sleep 1
+    done
+    cat status.txt
+    echo "keys: $(keys)"
+    coordinator events --limit 1000 || test $? = 3
+    coordinator --state imported state import state.sealed --passphrase-file passphrase
+    cmp imported/ca/etcd-root-ca.pem "$COORDINATOR_STATE/ca/etcd-root-ca.pem"
+    coordinator snapshot verify snapshot.db
+    coordinator member replace etcd2 --yes
+    echo "replaced: $(coordinator status 2>&1 | head -1)"
+    coordinator restore snapshot.db --yes --confirm playground
+    echo "restored: $(keys)"
+  `,
+      { AGENT: programPaths.agent },
+      startAgentsOnly,
+    );
+    expect(stdout).toMatch(/^etcd2: .*\[diskRolledBack\]$/m);
+    expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+    expect(stdout).toContain('the cluster did not serve for 16 to 23 s');
+    expect(stdout).toMatch(/^replaced: .*3 of 3 voters healthy/m);
+    expect(stdout).toContain('restored: value-1 value-2 value-3\n');
+  },
+);
+
 /** For fixtures 2 and 4. etcd uses the real clock, and its certificates last until 2116. */
 function dayAfterFixture() {
   return skewedClockEnv(`${Math.round((Date.parse('2020-01-02T00:00:00Z') - Date.now()) / 1_000)}s`);
@@ -431,6 +477,7 @@ function runFixture(
   version: EtcdVersion,
   commands: string,
   env: Readonly<Record<string, string>> = {},
+  start = 'coordinator playground up --dir playground --etcd "$ETCD" --detach',
 ): string {
   const dir = `/tmp/etcd-agent-format-${format}`;
   const archive = join(import.meta.dirname, 'testdata', `format-${format}.tar.gz`);
@@ -443,7 +490,7 @@ cd ${dir}
 if [ -d wal ]; then mount --bind wal wal; fi
 trap 'coordinator playground down --dir playground' EXIT
 trap 'exit 1' TERM
-coordinator playground up --dir playground --etcd "$ETCD" --detach
+${start}
 export COORDINATOR_STATE=${dir}/playground/coordinator
 ${commands}`;
   expect(existsSync(dir), `${dir} is free`).toBe(false);
