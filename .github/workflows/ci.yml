@@ -106,6 +106,33 @@ jobs:
           path: .cache/vitest
       - run: npm run test:all -- --rotation auto --continue
 
+  # No job needs these, and their failure does not fail the workflow.
+  smoke:
+    name: smoke test on ${{ matrix.image }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    continue-on-error: true
+    strategy:
+      fail-fast: false
+      matrix:
+        image: ["almalinux:8", "almalinux:9", "almalinux:10", "ubuntu:22.04", "ubuntu:24.04"]
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - name: Export a root file system that boots
+        env:
+          IMAGE: ${{ matrix.image }}
+        run: |
+          case "$IMAGE" in
+            ubuntu:*) install='apt-get update && apt-get install -y systemd systemd-sysv dbus openssh-server' ;;
+            *) install='dnf install -y systemd dbus openssh-server' ;;
+          esac
+          docker run --name rootfs -e DEBIAN_FRONTEND=noninteractive "$IMAGE" sh -c "$install"
+          docker export -o "$RUNNER_TEMP/rootfs.tar" rootfs
+      - run: sudo git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - run: sudo env "PATH=$PATH" CI=true "ETCD_AGENT_TEST_ROOTFS=$RUNNER_TEMP/rootfs.tar" npm run test:hosts -- smoke
+
   packages:
     if: github.ref_type == 'tag'
     needs: [test, audit, commands]
@@ -115,18 +142,42 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          # The package version depends on the history.
+          # The packages' timestamps depend on the history.
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - name: Check that the tag matches the version
-        run: test "$GITHUB_REF_NAME" = "v$(node -p "require('./package.json').version")"
-      - run: npm run package -- --arch all --lint
+      - run: npm run release -- build "$GITHUB_REF_NAME"
+        env:
+          RELEASE_GPG_KEY: ${{ secrets.RELEASE_GPG_KEY }}
       - uses: actions/upload-artifact@v7
         with:
-          name: unsigned-packages
-          path: |
-            packaging/out/*.deb
-            packaging/out/*.rpm
-            packaging/out/*.tgz
+          name: release
+          path: packaging/out/release
           if-no-files-found: error
+
+  # The only job that may write. It installs nothing, and does not get the signing key.
+  release:
+    name: draft release
+    needs: packages
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    permissions:
+      contents: write
+      id-token: write
+      attestations: write
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v7
+        with:
+          name: release
+          path: packaging/out/release
+      - id: provenance
+        uses: actions/attest-build-provenance@v3
+        with:
+          subject-checksums: packaging/out/release/assets/SHA256SUMS
+      - run: node scripts/release/main.mjs draft "$GITHUB_REF_NAME"
+        env:
+          GH_TOKEN: ${{ github.token }}
+          RELEASE_PROVENANCE: ${{ steps.provenance.outputs.bundle-path }}

@@ -22,6 +22,7 @@ import type { Lab } from './lab/lab.js';
 import { slowThreshold } from './lab/operator.js';
 import { agentPackage, coordinatorRpm, releasedPackages } from './lab/packages.js';
 import { checkoutDir } from './lab/paths.js';
+import { startLabMirror } from './lab/release-mirror.js';
 import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
 import { mainPid, waitForNewPid } from './lab/services.js';
 
@@ -192,6 +193,30 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
     await waitForSuccess('coordinator status');
   });
 
+  test("the changelog's steps undo what the previous release lacks, and etcd keeps running", async () => {
+    const pids = await etcdPids();
+    const original = readFileSync(first.path('/root/cluster.yaml'), 'utf8');
+    const converge = 'coordinator apply -f cluster.yaml --converge --yes';
+    const topology = JSON.parse(original);
+    const { sha256 } = topology.etcd.install;
+    const mirror = await startLabMirror(lab.hosts, ['3.6.18']);
+    try {
+      mirror.trustOn(first);
+      topology.etcd.install = { from: 'release', version: '3.6.18', mirror: mirror.url, sha256 };
+      topology.healing.stopped = '30m';
+      first.write('/root/cluster.yaml', JSON.stringify(topology));
+      await shell(`${converge} --recovery-file recovery.txt`);
+    } finally {
+      await mirror.stop();
+    }
+
+    first.write('/root/cluster.yaml', original);
+    await shell(converge);
+    await shell(`echo 'a long enough passphrase' > passphrase
+      coordinator state export state.enc --passphrase-file passphrase`);
+    expect(await etcdPids()).toEqual(pids);
+  });
+
   test("the changelog's commands roll back every package, and etcd keeps running", async () => {
     application = new ClientApplication(lab);
     upgradedRevision = await archive('before-rollback');
@@ -209,21 +234,25 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
       await replayShellBlock(host, isEl ? `${dnfCommand} --releasever=8` : agent!);
     }
     await shell(coordinator!);
+    const [, copy] = /delete `(\S+coordinator\.state)` on each node/.exec(changelog)!;
+    for (const host of lab.hosts) await host.must('rm', copy!);
     const el = lab.host('etcd2');
     await replayShellBlock(el, `${dnfCommand!.replace('etcd-agent', 'etcd-coordinator')} --releasever=8`);
     expect(await el.must('coordinator', '--version')).toBe(version);
 
     await waitForSuccess('coordinator status');
     expect(await first.must('coordinator', '--version')).toBe(version);
-    expect(await status()).toMatchObject({
-      problems: [],
-      agents: lab.hosts.map(({ name }) => ({ name, version })),
-    });
+    const { problems, agents } = await status();
+    // The earlier wipe may be listed as an outage.
+    expect(problems.filter(({ id }: { id: string }) => id !== 'recentOutage')).toEqual([]);
+    expect(agents).toMatchObject(lab.hosts.map(({ name }) => ({ name, version })));
     expect(await etcdPids()).toEqual(pids);
     expect(await snapshots()).toEqual(expect.arrayContaining(kept));
     await expectNoLostWrites();
     await shell('coordinator events; coordinator audit list; coordinator explain etcd0');
     expect(await shell('coordinator apply -f cluster.yaml --converge -o json')).toContain('"nothingToDo"');
+    await shell('coordinator --state imported state import state.enc --passphrase-file passphrase');
+    expect(await shell('coordinator --state imported status')).toContain('3 of 3 voters healthy');
   }, 900_000);
 
   test("the previous release repairs a wipe again, next to the new release's working files", async () => {

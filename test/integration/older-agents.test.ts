@@ -92,7 +92,7 @@ withAgentsOf('4f304201', () => {
   );
 });
 
-for (const commit of ['1c4d302b', '289817c6', '49b20a35'])
+for (const commit of ['dca79950', '1c4d302b', '289817c6', '49b20a35'])
   withAgentsOf(commit, () => {
     test('a settings change restarts the members of older and current agents', async () => {
       const pids = cluster.etcdPids();

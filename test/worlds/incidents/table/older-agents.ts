@@ -4,7 +4,7 @@ import { type LoopbackOptions, type LoopbackSite, loopbackCluster } from '../sit
 import { hostIncidents } from './hosts.js';
 import { resourceIncidents, smallQuota } from './resources.js';
 
-export const previousRelease = '1c4d302b';
+export const previousRelease = 'dca79950';
 
 export const olderAgentIncidents = [
   withOlderAgents('two-members-wiped'),

@@ -1,0 +1,61 @@
+// Builds the packages of a tag, with their checksums, signatures and notes.
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { checksumFile, releasePaths, versionOfTag, writeChecksums } from './assets.mjs';
+import { changelogSection, publicKeyFile, releaseNotes } from './notes.mjs';
+import { ReleaseError, runProgram } from './programs.mjs';
+
+/**
+ * @param {{ root: string, directory: string, tag: string, armoredKey?: string | undefined }} request
+ *   `armoredKey` is a secret GPG key without a passphrase. An unset secret of a workflow is empty.
+ */
+export function buildRelease({ root, directory, tag, armoredKey = '' }) {
+  const version = versionOfTag(tag);
+  const declared = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).version;
+  if (declared !== version)
+    throw new ReleaseError(`the tag is ${tag}, but package.json has the version ${declared}`);
+  const section = changelogSection(readFileSync(join(root, 'CHANGELOG.md'), 'utf8'), version);
+
+  const { assets, notes } = releasePaths(directory);
+  const keyring = mkdtempSync(join(tmpdir(), 'gpg-'));
+  const { RELEASE_GPG_KEY: _, ...inherited } = process.env;
+  const env = { ...inherited, GNUPGHOME: keyring };
+  const isSigned = armoredKey.trim() !== '';
+  try {
+    const fingerprint = isSigned ? importKey(armoredKey, env) : undefined;
+    rmSync(directory, { recursive: true, force: true });
+    mkdirSync(assets, { recursive: true });
+    const options = ['--arch=all', `--version=${version}`, `--out=${assets}`, '--lint'];
+    if (fingerprint !== undefined) options.push(`--sign=${fingerprint}`);
+    runProgram(process.execPath, [join(root, 'scripts', 'package.mjs'), ...options], {
+      env,
+      stdio: 'inherit',
+    });
+    writeChecksums(assets, version);
+    if (fingerprint !== undefined) {
+      const gpg = ['--batch', '--armor', '--local-user', fingerprint];
+      runProgram('gpg', [...gpg, '--detach-sign', join(assets, checksumFile)], { env });
+      runProgram('gpg', [...gpg, '--output', join(assets, publicKeyFile), '--export', fingerprint], { env });
+    }
+    writeFileSync(notes, releaseNotes(section, fingerprint));
+    console.log(`${isSigned ? 'signed' : 'UNSIGNED'} release ${version}: ${directory}`);
+  } finally {
+    if (isSigned) runProgram('gpgconf', ['--kill', 'gpg-agent'], { env });
+    rmSync(keyring, { recursive: true, force: true });
+  }
+}
+
+/**
+ * @param {string} armoredKey
+ * @param {NodeJS.ProcessEnv} env
+ * @returns {string} the key's fingerprint
+ */
+function importKey(armoredKey, env) {
+  runProgram('gpg', ['--batch', '--quiet', '--import'], { env, input: armoredKey });
+  const listing = runProgram('gpg', ['--batch', '--with-colons', '--list-secret-keys'], { env });
+  const [fingerprint, ...others] = [...listing.matchAll(/^sec:.*\nfpr:+(\w+):/gm)].map(([, found]) => found);
+  if (fingerprint === undefined || others.length > 0)
+    throw new ReleaseError('RELEASE_GPG_KEY must contain exactly one secret key');
+  return fingerprint;
+}

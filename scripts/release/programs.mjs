@@ -1,0 +1,22 @@
+// Runs the programs that a release needs.
+import { spawnSync } from 'node:child_process';
+
+/** A failure whose message is enough for the maintainer. */
+export class ReleaseError extends Error {}
+
+/**
+ * Returns the program's standard output, or throws ReleaseError. Its standard error goes to the terminal.
+ * @param {string} program
+ * @param {readonly string[]} args
+ * @param {import('node:child_process').SpawnSyncOptions} [options]
+ * @returns {string}
+ */
+export function runProgram(program, args, options = {}) {
+  const { status, stdout, error } = spawnSync(program, args, {
+    stdio: ['pipe', 'pipe', 'inherit'],
+    ...options,
+  });
+  if (status !== 0)
+    throw new ReleaseError(`${program} ${args.join(' ')} failed: ${error?.message ?? `exit code ${status}`}`);
+  return String(stdout ?? '');
+}
