@@ -32,6 +32,8 @@ export function buildRelease({ root, directory, tag, armoredKey = '' }) {
       env,
       stdio: 'inherit',
     });
+    // Only an incremental build needs this file.
+    rmSync(join(assets, 'made-from.json'), { force: true });
     writeChecksums(assets, version);
     if (fingerprint !== undefined) {
       const gpg = ['--batch', '--armor', '--local-user', fingerprint];

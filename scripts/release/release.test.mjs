@@ -27,7 +27,7 @@ const buildWrites = (names) =>
     'scripts/package.mjs',
     `import { writeFileSync } from 'node:fs';
      writeFileSync('${root}/build', JSON.stringify([process.argv, process.env]));
-     for (const name of ${JSON.stringify(names)}) writeFileSync('${assets}/' + name, name);`,
+     for (const name of ${JSON.stringify([...names, 'made-from.json'])}) writeFileSync('${assets}/' + name, name);`,
   );
 const release = (args, env = {}) =>
   spawnSync(process.execPath, [join(root, 'scripts/release/main.mjs'), ...args], {
