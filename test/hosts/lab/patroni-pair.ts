@@ -93,7 +93,7 @@ export class PatroniPair {
     // Patroni refuses until it has noticed that the replica is up to date.
     await this.waitFor(this.primary, 'a switchover', async () => {
       const output = await this.patronictl('switchover', '--candidate', this.replica.name, '--force');
-      return !output.includes('412');
+      return !output.includes('details: 412');
     });
     this.swapRoles();
     await this.waitForPrimary();
