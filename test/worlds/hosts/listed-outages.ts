@@ -48,8 +48,10 @@ export function unseenOutages(
   application: ClientApplication,
   outages: readonly ListedOutage[],
 ): ListedOutage[] {
-  return outages.filter(({ scope, members, startedAt, endedAt, minMs, maxMs }) => {
+  return outages.filter(({ scope, cause, members, startedAt, endedAt, minMs, maxMs }) => {
     if (scope === 'election') return false;
+    // systemd can restart a killed member within the second below which the application records no pause.
+    if (scope === 'member' && cause === 'exit' && minMs === 0) return false;
     const hosts = lab.hosts.filter(({ name }) => scope === 'cluster' || members.includes(name));
     const endMs = endedAt === null ? Date.now() : Date.parse(endedAt);
     const startMs = maxMs === null ? Date.parse(startedAt) : endMs - maxMs;
