@@ -55,6 +55,21 @@ describe('inspecting common etcd installations', () => {
     },
   );
 
+  it.each([
+    [null, false],
+    ['the search timed out', true],
+  ])(
+    'the advice to enable authentication warns of Patroni unless it is known to be absent (%s)',
+    (problem, warns) => {
+      const facts = { ...inspectionOfLayout(inspectedLayouts.debian), patroni: { clusters: [], problem } };
+      const { findings } = planInspection(facts);
+      for (const id of ['openAccess', 'authenticationDisabled'])
+        expect(findings.find((each) => each.id === id)?.fix?.includes('can demote a Patroni'), id).toBe(
+          warns,
+        );
+    },
+  );
+
   it('the draft topology keeps timings, quota, options and certificate names, and lists the settings that it omits', () => {
     const runbook = written(inspectionOfLayout(inspectedLayouts.runbook));
     expect(runbook.etcd).toMatchObject({

@@ -32,7 +32,8 @@ export interface RecoveredBuckets {
   readonly warnings: readonly string[];
 }
 
-const authAdvice = 'so authentication is OFF in the result; recreate them and run "etcdctl auth enable"';
+const authAdvice =
+  'so authentication is OFF in the result; before you start the clients, recreate them and run "etcdctl auth enable"';
 
 /** Returns the best list first. Committed lists are preferred, because a free page can be from before a restore. */
 export async function readBucketLists(pages: PageIndex): Promise<BucketList[]> {

@@ -9,7 +9,11 @@ export function* evaluateAccessSecurity(
   facts: InspectionFacts,
   members: readonly MatchedMember[],
 ): Generator<InspectionFinding> {
-  if (facts.authentication === 'disabled') yield disabledAuthentication(facts);
+  if (facts.authentication === 'disabled')
+    yield withPatroniAdvice(
+      inspectionFinding('authenticationDisabled', null, 'authentication is disabled'),
+      facts.patroni,
+    );
   for (const member of members) {
     yield* ports(facts, member);
     yield* certificates(member);
@@ -31,7 +35,7 @@ export function* evaluateAccessSecurity(
 }
 
 function* ports(
-  { authentication, endpoints, clusterId }: InspectionFacts,
+  { authentication, endpoints, clusterId, patroni }: InspectionFacts,
   member: MatchedMember,
 ): Generator<InspectionFinding> {
   const { label, etcd } = member;
@@ -64,12 +68,10 @@ function* ports(
     .filter((port) => port.clientCertificate === 'notRequired')
     .map(({ url }) => url);
   if (authentication === 'disabled')
-    for (const url of [...open, ...anonymous])
-      yield inspectionFinding(
-        'openAccess',
-        label,
-        `${url} requires no credentials${isLocal(url) ? ' from users on the host' : ''}`,
-      );
+    for (const url of [...open, ...anonymous]) {
+      const evidence = `${url} requires no credentials${isLocal(url) ? ' from users on the host' : ''}`;
+      yield withPatroniAdvice(inspectionFinding('openAccess', label, evidence), patroni);
+    }
   else
     for (const url of anonymous)
       yield inspectionFinding('clientCertificateOptional', label, `${url} requires no client certificate`);
@@ -123,9 +125,12 @@ function distinct<T extends CertificateFacts>(all: readonly T[]): T[] {
   return [...new Map(all.map((each) => [each.sha256, each])).values()];
 }
 
-function disabledAuthentication({ patroni }: InspectionFacts): InspectionFinding {
-  const finding = inspectionFinding('authenticationDisabled', null, 'authentication is disabled');
+/** Replaces the general advice to enable authentication if Patroni uses the cluster, or might. */
+function withPatroniAdvice(
+  finding: InspectionFinding,
+  patroni: InspectionFacts['patroni'],
+): InspectionFinding {
   if (patroni === undefined || (patroni.clusters.length === 0 && patroni.problem === null)) return finding;
-  const fix = `Enabling it with etcdctl can demote a Patroni primary. Adopt the cluster, then follow the steps of: ${coordinator()} auth enable --dry-run`;
+  const fix = `Enabling authentication with etcdctl can demote a Patroni primary. Adopt the cluster, then follow the steps of: ${coordinator()} auth enable --dry-run`;
   return { ...finding, fix };
 }
