@@ -13,7 +13,7 @@ export function commandsPage(coordinator, examples, exitCodes) {
   return `${[
     '# Command reference',
     'This page lists every `coordinator` command with its options and examples.',
-    names.map((name) => `[${name}](#${name.replaceAll(' ', '-')})`).join(',\n'),
+    commandIndex(names),
     'All commands accept these options:',
     optionTable(coordinator.flags),
     'Exit codes:',
@@ -24,6 +24,20 @@ export function commandsPage(coordinator, examples, exitCodes) {
     optionTable(shared),
     ...commands.flatMap((command, at) => section(command, examples[names[at]], shared)),
   ].join('\n\n')}\n`;
+}
+
+/**
+ * Links each top-level command to its first section.
+ * @param {string[]} names
+ * @returns {string}
+ */
+function commandIndex(names) {
+  const anchors = new Map();
+  for (const name of names) {
+    const [command] = name.split(' ');
+    if (!anchors.has(command)) anchors.set(command, name.replaceAll(' ', '-'));
+  }
+  return [...anchors].map(([command, anchor]) => `[${command}](#${anchor})`).join(',\n');
 }
 
 /** @typedef {{ flags: string, long: string, description: string }} Option */
@@ -58,12 +72,14 @@ function isSameOption(a, b) {
 function section({ path, args, description, flags }, examples, shared) {
   const common = flags.filter((flag) => shared.some((each) => isSameOption(each, flag)));
   const own = flags.filter((flag) => flag.long !== '--help' && !common.includes(flag));
-  const distinct = examples.filter((example) => !examples.some((other) => example === `${other} -o json`));
+  // An example that adds at most a shared switch to the command's name repeats the rest of the section.
+  const name = path.slice(1).join(' ');
+  const distinct = examples.filter((example) => example.replace(/ (-o json|--dry-run|--yes)$/, '') !== name);
   const names = common.map(({ long }) => `\`${long}\``);
   return [
-    `## ${path.slice(1).join(' ')}`,
+    `## ${name}`,
     `${description[0].toUpperCase()}${description.slice(1)}.${args === '' ? '' : ` Arguments: \`${args}\`.`}`,
-    distinct.map((example) => `    ${path[0]} ${example}`).join('\n'),
+    ...(distinct.length === 0 ? [] : [distinct.map((example) => `    ${path[0]} ${example}`).join('\n')]),
     ...(own.length === 0 ? [] : [optionTable(own)]),
     ...(common.length === 0 ? [] : [`[Shared options](#shared-options): ${names.join(', ')}.`]),
   ];

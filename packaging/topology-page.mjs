@@ -15,7 +15,7 @@ export function topologyPage(schema, later) {
     [
       '| Key | Default | Values | Description | Changeable |',
       '|---|---|---|---|---|',
-      ...rows.map((row) => tableRow(row, later(row.key))),
+      ...rows.map((row) => tableRow(row, descriptionOf(row, rows), later(row.key))),
     ].join('\n'),
     '## Spellings',
     [
@@ -46,8 +46,21 @@ function keysOf(schema, prefix, isRequired) {
   return [{ key: prefix, isRequired, schema }];
 }
 
-function tableRow({ key, isRequired, schema }, later) {
-  const { default: value = '', description = '' } = schema;
+/**
+ * Refers to the first key with the same description, instead of repeating it.
+ * @typedef {{ key: string, schema: { description?: string } }} Row
+ * @param {Row} row
+ * @param {Row[]} rows
+ * @returns {string}
+ */
+function descriptionOf({ key, schema: { description } }, rows) {
+  if (description === undefined) return '';
+  const first = rows.find(({ schema }) => schema.description === description);
+  return first.key === key ? description : `See \`${first.key}\`.`;
+}
+
+function tableRow({ key, isRequired, schema }, description, later) {
+  const { default: value = '' } = schema;
   const preset = String(value) === '' ? (isRequired ? 'required' : '') : `\`${value}\``;
   return `| \`${key}\` | ${preset} | ${valuesOf(schema)} | ${description.replaceAll('|', '\\|')} | ${later} |`;
 }
