@@ -55,6 +55,13 @@ test.each<[string, EtcdSetup, EtcdSetup]>([
         id: 'memberListWithoutLogin',
         severity: 'warning',
         message: expect.stringContaining('/service/db/ (pg1 3.0.2):'),
+        before: [
+          'patronictl pause --wait db',
+          expect.stringContaining('systemctl restart patroni'),
+          'sleep 30',
+          expect.stringContaining('patronictl list db'),
+          'patronictl resume --wait db',
+        ],
       }),
     );
   },

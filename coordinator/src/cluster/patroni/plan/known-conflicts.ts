@@ -85,7 +85,7 @@ export const knownConflicts = {
         clusters,
         'upgrade Patroni or set use_proxies: true in its etcd3 section, then: systemctl restart patroni',
       ),
-      ...patronictlCommands('resume --wait', prefixesOf(clusters)),
+      ...resume(clusters),
     ],
   },
   renewalWithStaleToken: {
@@ -189,7 +189,7 @@ function pause(clusters: readonly RunningPatroni[]): string[] {
   return patronictlCommands('pause --wait', prefixesOf(clusters.filter(({ isPaused }) => !isPaused)));
 }
 
-/** A member that cannot log in stays listed until its lease expires. */
+/** Waits for members that were restarted or reconfigured. One that has failed stays listed until its lease expires. */
 function resume(clusters: readonly RunningPatroni[]): string[] {
   const prefixes = prefixesOf(clusters);
   const ttl = Math.max(...clusters.map(({ ttlSeconds }) => ttlSeconds));
