@@ -47,6 +47,7 @@ test('without a recovery file, the agents get nothing, and status asks for an ex
   await cluster.must(issue('app'));
   expect(await stateNotes()).toHaveLength(1);
   expectExit(await run('backup', 'state'), 6, 'backup init');
+  expectExit(await run('backup', 'verify', ...withKey()), 2, 'cannot read the recovery file');
   expect(copies()).toEqual([undefined, undefined, undefined]);
 });
 

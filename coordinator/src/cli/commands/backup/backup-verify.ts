@@ -158,13 +158,10 @@ export async function fetchStateBackup(
   name: string,
   { recoveryFile, credentialsFile }: CliOptions<'backup verify'>,
 ) {
-  if (recoveryFile === undefined || credentialsFile === undefined)
-    throw new Failure({
-      exit: 'usage',
-      what: `${recoveryFile === undefined ? '--recovery-file' : '--credentials-file'} is required`,
-      ...refusalAdvice.recoveryFileNeeded(),
-    });
+  if (recoveryFile === undefined) throw missingOption('--recovery-file');
+  // Only a readable recovery file can name a bucket, so its errors come first.
   const recovery = await readRecoveryFile(recoveryFile);
+  if (credentialsFile === undefined) throw missingOption('--credentials-file');
   const bucket = await openRecoveryBucket(recovery, credentialsFile);
   const options = `--recovery-file ${shellQuote(recoveryFile)} --credentials-file ${shellQuote(credentialsFile)}`;
   const backup = await progress.phase('Download and decrypt the state', () =>
@@ -176,4 +173,8 @@ export async function fetchStateBackup(
     ),
   );
   return { recovery, bucket, backup };
+}
+
+function missingOption(option: string): Failure {
+  return new Failure({ exit: 'usage', what: `${option} is required`, ...refusalAdvice.recoveryFileNeeded() });
 }
