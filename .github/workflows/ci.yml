@@ -175,6 +175,8 @@ jobs:
           path: packaging/out/release
       - id: provenance
         uses: actions/attest-build-provenance@v3
+        # A private repository needs GitHub Enterprise Cloud for this, and otherwise gets a draft without provenance.
+        continue-on-error: ${{ github.event.repository.private }}
         with:
           subject-checksums: packaging/out/release/assets/SHA256SUMS
       - run: node scripts/release/main.mjs draft "$GITHUB_REF_NAME"

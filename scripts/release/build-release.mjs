@@ -1,5 +1,5 @@
 // Builds the packages of a tag, with their checksums, signatures and notes.
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { checksumFile, releasePaths, versionOfTag, writeChecksums } from './assets.mjs';
@@ -16,7 +16,10 @@ export function buildRelease({ root, directory, tag, armoredKey = '' }) {
   if (declared !== version)
     throw new ReleaseError(`the tag is ${tag}, but package.json has the version ${declared}`);
   const section = changelogSection(readFileSync(join(root, 'CHANGELOG.md'), 'utf8'), version);
+  requireTaggedSource(root, tag);
 
+  // An interruption then ends only the running program, so the secret key is still deleted below.
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
   const { assets, notes } = releasePaths(directory);
   const keyring = mkdtempSync(join(tmpdir(), 'gpg-'));
   const { RELEASE_GPG_KEY: _, ...inherited } = process.env;
@@ -49,15 +52,37 @@ export function buildRelease({ root, directory, tag, armoredKey = '' }) {
 }
 
 /**
+ * A release's version does not name its commit, so nothing else would show that other sources were built.
+ * @param {string} root
+ * @param {string} tag need not exist yet
+ */
+function requireTaggedSource(root, tag) {
+  if (!existsSync(join(root, '.git'))) return;
+  /** @type {(...args: string[]) => string} */
+  const git = (...args) => runProgram('git', args, { cwd: root }).trim();
+  if (git('status', '--porcelain', '--untracked-files=no') !== '')
+    throw new ReleaseError('the checkout has uncommitted changes; commit or stash them');
+  if (git('tag', '--list', tag) !== git('tag', '--list', tag, '--points-at', 'HEAD'))
+    throw new ReleaseError(`the tag ${tag} names another commit; run: git checkout ${tag}`);
+}
+
+/**
  * @param {string} armoredKey
  * @param {NodeJS.ProcessEnv} env
  * @returns {string} the key's fingerprint
  */
 function importKey(armoredKey, env) {
-  runProgram('gpg', ['--batch', '--quiet', '--import'], { env, input: armoredKey });
+  const failure = 'RELEASE_GPG_KEY is not an armored GPG key; keep its line breaks';
+  runProgram('gpg', ['--batch', '--quiet', '--import'], { env, input: armoredKey }, failure);
   const listing = runProgram('gpg', ['--batch', '--with-colons', '--list-secret-keys'], { env });
   const [fingerprint, ...others] = [...listing.matchAll(/^sec:.*\nfpr:+(\w+):/gm)].map(([, found]) => found);
   if (fingerprint === undefined || others.length > 0)
     throw new ReleaseError('RELEASE_GPG_KEY must contain exactly one secret key');
+  runProgram(
+    'gpg',
+    ['--batch', '--pinentry-mode=error', '--local-user', fingerprint, '--detach-sign'],
+    { env, input: 'test' },
+    'RELEASE_GPG_KEY cannot sign; it must not have a passphrase or be expired',
+  );
   return fingerprint;
 }

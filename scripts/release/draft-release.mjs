@@ -1,7 +1,7 @@
 // Uploads a built release with the GitHub CLI. Only the owner publishes the draft.
 import { copyFileSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { releasePaths, verifyChecksums, versionOfTag } from './assets.mjs';
+import { packageNames, releasePaths, verifyChecksums, versionOfTag } from './assets.mjs';
 import { withAbsoluteLinks } from './notes.mjs';
 import { ReleaseError, runProgram } from './programs.mjs';
 
@@ -12,8 +12,10 @@ import { ReleaseError, runProgram } from './programs.mjs';
 export function draftRelease({ directory, tag, provenance }) {
   const { assets, notes } = releasePaths(directory);
   const version = versionOfTag(tag);
-  if (!existsSync(notes))
-    throw new ReleaseError(`there is no release in ${directory}; run: npm run release -- build ${tag}`);
+  if (![notes, ...packageNames(version).map((name) => join(assets, name))].every(existsSync))
+    throw new ReleaseError(
+      `there is no release ${version} in ${directory}; run: npm run release -- build ${tag}`,
+    );
   verifyChecksums(assets, version);
   if (provenance) copyFileSync(provenance, join(assets, 'provenance.sigstore.json'));
 

@@ -32,7 +32,13 @@ export function releaseNotes(section, fingerprint) {
           `    gpg --verify ${checksumFile}.asc ${checksumFile}`,
         ];
   const checksums = `    sha256sum --check --ignore-missing ${checksumFile}`;
-  return [section, '', '### Downloads', '', ...signature, checksums, ''].join('\n');
+  const contents =
+    "Download both packages for your hosts' system and architecture. The npm archive installs the coordinator on other machines.";
+  const rpmKey =
+    fingerprint === undefined
+      ? []
+      : [`Before you install an .rpm file, run \`rpm --import ${publicKeyFile}\`.`, ''];
+  return [section, '', '### Downloads', '', contents, '', ...signature, checksums, '', ...rpmKey].join('\n');
 }
 
 /**

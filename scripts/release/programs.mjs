@@ -9,14 +9,16 @@ export class ReleaseError extends Error {}
  * @param {string} program
  * @param {readonly string[]} args
  * @param {import('node:child_process').SpawnSyncOptions} [options]
+ * @param {string} [failure] replaces the error's message
  * @returns {string}
  */
-export function runProgram(program, args, options = {}) {
-  const { status, stdout, error } = spawnSync(program, args, {
+export function runProgram(program, args, options = {}, failure = undefined) {
+  const { status, signal, stdout, error } = spawnSync(program, args, {
     stdio: ['pipe', 'pipe', 'inherit'],
     ...options,
   });
-  if (status !== 0)
-    throw new ReleaseError(`${program} ${args.join(' ')} failed: ${error?.message ?? `exit code ${status}`}`);
-  return String(stdout ?? '');
+  if (status === 0) return String(stdout ?? '');
+  if (failure !== undefined && status !== null) throw new ReleaseError(failure);
+  const cause = error?.message ?? signal ?? `exit code ${status}`;
+  throw new ReleaseError(`${program} ${args.join(' ')} failed: ${cause}`);
 }

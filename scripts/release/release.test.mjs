@@ -98,6 +98,18 @@ test.runIf(spawnSync('gpg', ['--version']).status === 0)(
       homes[0],
       "gpg --batch --passphrase '' --quick-generate-key a@example.org ed25519 sign; gpg -a --export-secret-keys",
     );
+    const lockedKey = shell(
+      homes[0],
+      `locked='gpg --batch --pinentry-mode=loopback --passphrase secret'
+       $locked --quick-generate-key b@example.org ed25519 sign; $locked -a --export-secret-keys b@example.org`,
+    );
+    for (const [badKey, message] of [
+      [key.replaceAll('\n', ' '), 'keep its line breaks'],
+      [lockedKey, 'must not have a passphrase'],
+    ])
+      expect(release(['build', 'v1.2.3'], { RELEASE_GPG_KEY: badKey }).stderr).toContain(message);
+    expect(existsSync(join(root, 'build'))).toBe(false);
+
     expect(release(['build', 'v1.2.3'], { RELEASE_GPG_KEY: key })).toMatchObject({ status: 0 });
     expect(read('build')).toMatch(/--sign=[0-9A-F]{40}/);
     expect(read('build') + readFileSync(join(assets, 'release-key.asc'))).not.toContain('PRIVATE KEY');
@@ -128,8 +140,34 @@ test.each([
   expect(release(['draft', 'v1.2.3']).stderr).toContain('there is no release');
 });
 
+test('an interrupted build deletes its keyring', () => {
+  mkdirSync(join(root, 'tmp'));
+  write('scripts/package.mjs', "for (const pid of [process.ppid, process.pid]) process.kill(pid, 'SIGINT');");
+  expect(release(['build', 'v1.2.3'], { TMPDIR: join(root, 'tmp') })).toMatchObject({ status: 1 });
+  expect(readdirSync(join(root, 'tmp'))).toEqual([]);
+});
+
+test('only the unchanged commit of the tag is built', () => {
+  const git = (...args) =>
+    execFileSync('git', ['-c', 'user.name=test', '-c', 'user.email=test@example.org', ...args], {
+      cwd: root,
+      stdio: 'pipe',
+    });
+  git('init');
+  git('add', 'package.json');
+  git('commit', '--message=first');
+  expect(release(['build', 'v1.2.3']).status).toBe(0);
+  git('tag', '--message=release', 'v1.2.3');
+  expect(release(['build', 'v1.2.3']).status).toBe(0);
+  write('package.json', '{ "version": "1.2.3" }');
+  expect(release(['build', 'v1.2.3']).stderr).toContain('uncommitted changes');
+  git('commit', '--all', '--message=second');
+  expect(release(['build', 'v1.2.3']).stderr).toContain('names another commit');
+});
+
 test('a rerun replaces a draft, but neither a published release nor an altered package is touched', () => {
   release(['build', 'v1.2.3']);
+  expect(release(['draft', 'v1.2.4']).stderr).toContain('there is no release 1.2.4');
   write('releases', '[{"tagName":"v1.2.3","isDraft":false}]');
   expect(release(['draft', 'v1.2.3']).stderr).toContain('already published');
   expect(read('calls')).not.toMatch(/delete|create/);
@@ -146,13 +184,16 @@ test('the file patterns of the READMEs and the current changelog section match a
   const [upgrade] = changelogSection(text('CHANGELOG.md'), version).split('### How to roll back');
   const patterns = [text('README.md'), text('README.zh-CN.md'), upgrade]
     .join()
+    .replaceAll('$(dpkg --print-architecture)', 'arm64')
+    .replaceAll('$(arch)', 'aarch64')
     .match(/etcd-[\w.-]*\*[\w.]*\.(deb|rpm)/g);
   expect(patterns.length).toBeGreaterThan(4);
   for (const pattern of patterns) {
     const expression = new RegExp(`^${pattern.replaceAll('.', '\\.').replace('*', '.*')}$`);
+    // apt and dnf refuse a package of another architecture, but --package chooses one for each host.
     expect(
-      packageNames(version).some((name) => expression.test(name)),
+      packageNames(version).filter((name) => expression.test(name)),
       pattern,
-    ).toBe(true);
+    ).toHaveLength(pattern.startsWith('etcd-coordinator') ? 1 : 2);
   }
 });

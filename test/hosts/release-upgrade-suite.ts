@@ -210,7 +210,10 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
       await mirror.stop();
     }
 
-    first.write('/root/cluster.yaml', original);
+    const [, archives] = /The archive is in `(\S+)`/.exec(changelog)!;
+    const previous = JSON.parse(original);
+    previous.etcd.install = { from: 'file', file: `${archives}${sha256}`, sha256 };
+    first.write('/root/cluster.yaml', JSON.stringify(previous));
     await shell(converge);
     await shell(`echo 'a long enough passphrase' > passphrase
       coordinator state export state.enc --passphrase-file passphrase`);
