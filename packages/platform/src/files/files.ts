@@ -44,6 +44,11 @@ export interface WriteOptions {
   readonly owner?: FileOwner;
 }
 
+export interface DirectoryOptions extends WriteOptions {
+  /** The path itself or one of its parents. If it has disappeared, as with its mount, it is not created again. */
+  readonly existing?: string;
+}
+
 export interface AtomicWriteOptions extends WriteOptions {
   readonly volatile?: true;
   /**
@@ -92,7 +97,7 @@ export interface Files {
    * Creates the directory with this mode and owner. An existing directory is left unchanged, because other programs
    * may use it. Missing parents are created with mode 0755. Syncs the changes to disk before returning.
    */
-  makeDirectory(path: string, options: WriteOptions): Promise<{ readonly created: boolean }>;
+  makeDirectory(path: string, options: DirectoryOptions): Promise<{ readonly created: boolean }>;
   /**
    * Sets the mode and owner of an existing directory. If we may not have created it, list the change in
    * docs/concepts/ownership.md.

@@ -23,7 +23,7 @@ import { basename, dirname, join } from 'node:path';
 import { textTail } from '../log/log-tail.js';
 import { asFileError, errnoOf, FileError, missingAsUndefined } from './file-error.js';
 import { moveBlocker, removeIfEmpty, removeTree, usedBytes } from './file-tree.js';
-import type { AtomicWriteOptions, FileStatus, Files, WriteOptions } from './files.js';
+import type { AtomicWriteOptions, DirectoryOptions, FileStatus, Files, WriteOptions } from './files.js';
 import { syncDirectory } from './fsync.js';
 import { measureFsync } from './fsync-latency.js';
 import { nearestExistingPath } from './path-status.js';
@@ -161,31 +161,33 @@ function describe(target: Stats, link: boolean): FileStatus {
   return { kind, dev, ino, mode: target.mode & permissionBits, uid, gid, size, changedMs, createdMs, link };
 }
 
-async function makeDirectory(path: string, options: WriteOptions): Promise<{ created: boolean }> {
+async function makeDirectory(path: string, options: DirectoryOptions): Promise<{ created: boolean }> {
   return asFileError('create directory', path, async () => {
-    const parent = dirname(path);
-    const above = await entryAt(parent);
-    if (above === undefined || isUnfinished(above)) {
-      await makeDirectory(parent, { mode: 0o755 });
-    }
-    const created = await withSymlinkSafeEntry(path, (entry) => mkdir(entry, unfinishedMode)).then(
-      () => true,
-      (error: unknown) => {
-        if (errnoOf(error) === 'EEXIST') {
-          return false;
-        }
-        throw error;
-      },
-    );
+    const created = path !== options.existing && (await createUnfinished(path, options));
     const found = await withSymlinkSafeTarget(path, (target) => stat(target));
     if (!found.isDirectory())
       throw new FileError('create directory', path, 'ENOTDIR', 'it exists and is not a directory');
     if (created || isUnfinished(found)) {
       await setAccess(path, options);
-      await syncDirectory(parent);
+      await syncDirectory(dirname(path));
     }
     return { created };
   });
+}
+
+/** Also creates the missing parents. Returns false if the path exists. */
+async function createUnfinished(path: string, { existing }: DirectoryOptions): Promise<boolean> {
+  const parent = dirname(path);
+  const above = await entryAt(parent);
+  if (above === undefined || isUnfinished(above))
+    await makeDirectory(parent, { mode: 0o755, ...(existing === undefined ? {} : { existing }) });
+  try {
+    await withSymlinkSafeEntry(path, (entry) => mkdir(entry, unfinishedMode));
+    return true;
+  } catch (error) {
+    if (errnoOf(error) === 'EEXIST') return false;
+    throw error;
+  }
 }
 
 function isUnfinished({ mode }: Stats): boolean {

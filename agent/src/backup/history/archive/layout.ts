@@ -133,7 +133,7 @@ export async function ensureDirectory(path: string, files: Files): Promise<void>
   if (basename(path).startsWith('.etcd-agent-'))
     throw new FileError('use', path, 'ENOENT', 'it has disappeared');
   await ensureDirectory(dirname(path), files);
-  await files.makeDirectory(path, { mode: 0o700 });
+  await files.makeDirectory(path, { mode: 0o700, existing: dirname(path) });
 }
 
 function ifMissing<T>(value: T): (error: FileError) => T {

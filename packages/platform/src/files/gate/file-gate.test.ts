@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -60,6 +60,25 @@ test('each access to an open file passes the gate', async () => {
     await partial.discard();
   });
 });
+
+test.each(['backups', 'backups/a/b'])(
+  'creating %s leaves nothing below a mount that disappears at the last moment',
+  async (name) => {
+    const { directory } = setUp();
+    const backups = join(directory, 'backups');
+    mkdirSync(backups);
+    setFileGate({
+      recheck: async () => {},
+      covers: () => true,
+      call: (_, action) => action().finally(() => rmSync(backups, { recursive: true, force: true })),
+      supervise: () => expect.unreachable(),
+      release: (_, close) => close(),
+    });
+    await expect(gatedFiles.makeDirectory(join(directory, name), { mode: 0o700 })).rejects.toMatchObject({
+      code: 'ENOENT',
+    });
+  },
+);
 
 test.runIf(process.platform === 'linux')(
   'a probe uses the parent of a missing directory, and reports any other error',

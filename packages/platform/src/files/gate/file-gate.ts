@@ -3,9 +3,10 @@
  * be canceled, so four calls to a hung mount would block Node's thread pool, and with it every other file operation.
  */
 import type { FileHandle } from 'node:fs/promises';
-import { FileError } from '../file-error.js';
+import { asFileError, FileError } from '../file-error.js';
 import type { Files } from '../files.js';
 import { linuxFiles } from '../linux-files.js';
+import { nearestExistingPath } from '../path-status.js';
 
 /** `call` and `supervise` reject with a DirectoryUnavailableError instead of waiting for a directory that has failed. */
 export interface FileGate {
@@ -84,9 +85,13 @@ type PathMethods = Record<keyof Files, (path: string, ...rest: never[]) => Promi
 export const gatedFiles: Files = {
   ...gateEachMethod(linuxFiles),
   async makeDirectory(path, options) {
-    // The directory may be missing because its mount has disappeared since the last probe.
-    if (isGated(path) && !(await gatedFiles.exists(path))) await gate?.recheck(path);
-    return gatedCall(path, () => linuxFiles.makeDirectory(path, options));
+    if (!isGated(path)) return linuxFiles.makeDirectory(path, options);
+    // The mount can disappear at any time. If it did before this search, the probe notices; otherwise, `existing` is gone.
+    const existing = await gatedCall(path, () =>
+      asFileError('access', path, () => nearestExistingPath(path)),
+    );
+    if (existing !== path) await gate?.recheck(path);
+    return gatedCall(path, () => linuxFiles.makeDirectory(path, { ...options, existing }));
   },
   move: (from, to) => gatedCall(isGated(to) ? to : from, () => linuxFiles.move(from, to)),
 };
