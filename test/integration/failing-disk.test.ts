@@ -80,8 +80,9 @@ describe.runIf(needs('root'))('a failing disk', { timeout: 400_000 }, () => {
     await expect.poll(() => readFileSync(database).includes('acknowledged')).toBe(true);
     await powerOff(node);
     const block = Math.floor(readFileSync(database).indexOf('acknowledged') / 4_096);
-    // The block moves to the end of the disk, which is then cut off.
-    shell(`device=$(findmnt -no SOURCE data); exec 3<"$device"; umount data
+    // The block moves to the end of the disk, which is then cut off. Removing the mount point also detaches the copies in
+    // other tests' mount namespaces, which would keep the cached block.
+    shell(`device=$(findmnt -no SOURCE data); exec 3<"$device"; umount data; rmdir data; mkdir data
 debugfs -w -R 'bmap member/snap/db ${block} 4194300' "$device"
 mount -o noinit_itable "$device" data; truncate -s -1M data.img; losetup -c "$device"`);
     expect(() => readFileSync(database)).toThrow('EIO');
