@@ -137,9 +137,9 @@ describe.runIf(needs('root') && existsSync('/dev/fuse'))('the backup mount', { t
   });
 
   test('is full: status names it, and healing continues', async () => {
-    // The agents free space themselves, so the filler keeps growing.
+    // The agents free space themselves, so the filler keeps growing. The remount fails if they write at that moment.
     const fill =
-      'mount -o remount,size=$(($(df --output=used "$1" | tail -1) + 4))k "$1.disk"; cat /dev/zero >>"$1/filler"; true';
+      'mount -o remount,size=$(($(df --output=used "$1" | tail -1) + 4))k "$1.disk" && cat /dev/zero >>"$1/filler"; true';
     const filling = setInterval(() => mount.shell(fill), 500);
     try {
       await expectReported(`the file system of ${dir}-new is full`);

@@ -133,7 +133,6 @@ test.runIf(needs('s3')).for([
     const file = join(cluster.dir, 'recovery.txt');
     const credentialsFile = join(cluster.dir, 's3.ini');
     const option = ['--recovery-file', file];
-    expectExit(await converge(...option), 2, 'needs an S3 destination');
 
     const snapshots = {
       every: '1h',

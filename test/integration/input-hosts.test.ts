@@ -101,7 +101,7 @@ describe('a host', () => {
       check: 'etcd',
       result: 'fail',
       message: '/nonexistent/etcd does not exist',
-      next: `install etcd on the host, or add etcd: { install: ... } to your topology file (see coordinator template), then coordinator --state ${cluster.stateDir} apply -f FILE`,
+      next: `install etcd on the host, or add etcd: { install: { from: release, version: 3.6.18 } } to your topology file, then coordinator --state ${cluster.stateDir} apply -f FILE`,
     });
     expect((await refusedBootstrap()).stderr).toContain(
       'where: etcd1 etcd: /nonexistent/etcd does not exist',
