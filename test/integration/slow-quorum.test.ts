@@ -8,7 +8,7 @@ import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { skipUnlessPermitted, slowDisk } from '../worlds/loopback/slowness.js';
 
-const claimsLoss = /no quorum|quorumLost|coordinator .*recover|cannot accept writes/i;
+const claimsLoss = /no quorum|quorumLost|coordinator .*recover\b|cannot accept writes/i;
 
 /** Healing is paused, and the election timeout is long enough for a slow leader to keep its role on a busy machine. */
 async function pausedWorld(): Promise<HealingWorld> {
