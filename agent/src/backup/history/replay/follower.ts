@@ -33,6 +33,7 @@ import {
   temporaryDataDir,
 } from '../../snapshots/temporary-etcd.js';
 import { temporaryQuotaBytes } from '../../snapshots/test-restore.js';
+import { createScratchDirectory } from './scratch-directory.js';
 
 export interface ReplayFollowerOptions {
   readonly launcher: LauncherConfig;
@@ -77,7 +78,7 @@ export class ReplayFollower {
   ): Promise<ReplayFollower> {
     const { launcher, program, directory } = options;
     await linuxFiles.removeTree(directory);
-    await linuxFiles.makeDirectory(directory, { mode: 0o700 });
+    await createScratchDirectory(directory);
     const name = options.memberName ?? replayMemberName;
     const token = randomUUID();
     const dataDir = temporaryDataDir(directory);

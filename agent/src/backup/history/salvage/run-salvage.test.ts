@@ -1,9 +1,10 @@
-import { readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { allocatedBytes, editSnapshot, type ReadAt, withOverlay } from '@etcd-agent/etcd';
 import { expect, test, vi } from 'vitest';
 import { BackupNode } from '../../testing/backup-node.js';
 import { createFile, databaseBytes, putRequest, sha256Of, snapshotBytes } from '../../testing/data-files.js';
+import { ReplayFollower } from '../replay/follower.js';
 import * as replaying from '../replay/replay.js';
 import { HistoryMismatchError, runSalvage, type SalvageJob } from './run-salvage.js';
 
@@ -35,6 +36,16 @@ test('without a replay, the base is not passed off as a later state', async () =
   await expect(salvageWithoutReplay({}, 5, { revision: 2, index: 0 }).result).rejects.toThrow(
     'without a replay',
   );
+});
+
+test('a salvage or a replay creates nothing below a mount that has disappeared', async () => {
+  const mounted = join(new BackupNode().directory, 'mounted');
+  const directory = join(mounted, '.etcd-agent-work', 'trial');
+  const plan = { base: { kind: 'empty', index: 0, revision: 1 }, lastIndex: 0, pieces: [], witnesses: [] };
+  const job = { plan, segments: (async function* () {})(), target: 'end', directory };
+  await expect(runSalvage(job as never)).rejects.toThrow('ENOENT');
+  await expect(ReplayFollower.start({ directory } as never, 'snapshot')).rejects.toThrow('ENOENT');
+  expect(existsSync(mounted)).toBe(false);
 });
 
 async function databaseWith(keys: string): Promise<Uint8Array> {

@@ -11,9 +11,10 @@ import {
   type SnapshotDigestResult,
   salvage,
 } from '@etcd-agent/etcd';
-import { linuxFiles, withFileReader } from '@etcd-agent/platform';
+import { withFileReader } from '@etcd-agent/platform';
 import type { ReplayTarget } from '@etcd-agent/protocol';
 import { convertToSnapshot, type ReplayOptions, replayLog } from '../replay/replay.js';
+import { createScratchDirectory } from '../replay/scratch-directory.js';
 
 export interface SalvageJob {
   readonly plan: salvage.SalvagePlan;
@@ -144,7 +145,7 @@ async function replayStart(
 
 /** Without a replay, the returned file becomes the result, so it is always a copy then. */
 async function prepareBase({ plan: { base }, baseFile, directory, replay }: SalvageJob): Promise<string> {
-  await linuxFiles.makeDirectory(directory, { mode: 0o700 });
+  await createScratchDirectory(directory);
   const copy = join(directory, 'base.db');
   if (base.kind === 'empty') await writeFile(copy, emptyDatabase(), { mode: 0o600 });
   else if (base.kind === 'previousTransaction' || replay === undefined)

@@ -20,6 +20,7 @@ import {
   readUploadedSegments,
   requireSpace,
 } from '../replay/replay.js';
+import { createScratchDirectory } from '../replay/scratch-directory.js';
 import { writeSegmentFile } from '../replay/segment-file.js';
 import { keepSelectedKeys } from '../replay/select-keys.js';
 import { runSalvage, type SalvageResult } from './run-salvage.js';
@@ -49,7 +50,7 @@ interface HostSalvageJob extends LogJob {
 
 async function exportLog(job: ExportJob): Promise<{ path: string; digest: SnapshotDigestResult }> {
   const { options } = job;
-  await linuxFiles.makeDirectory(options.directory, { mode: 0o700 });
+  await createScratchDirectory(options.directory);
   return writeSegmentFile(join(options.directory, 'log'), readPiece(job, job.piece), (bytes) =>
     requireSpace(options, bytes),
   );
@@ -80,7 +81,7 @@ async function copyMemberDatabase({
   baseFile,
 }: HostSalvageJob): Promise<Pick<HostSalvageJob, 'plan' | 'baseFile'>> {
   await requireSpace(options, await linuxFiles.usedBytes(baseFile));
-  await linuxFiles.makeDirectory(options.directory, { mode: 0o700 });
+  await createScratchDirectory(options.directory);
   const copy = join(options.directory, 'member.db');
   const before = await withFileReader(baseFile, lastTransaction);
   await withSymlinkSafeTarget(baseFile, (path) => copyFile(path, copy, constants.COPYFILE_FICLONE));
