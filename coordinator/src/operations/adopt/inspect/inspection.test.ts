@@ -67,6 +67,7 @@ describe('inspecting common etcd installations', () => {
         expect(findings.find((each) => each.id === id)?.fix?.includes('can demote a Patroni'), id).toBe(
           warns,
         );
+      expect(findings.find(({ id }) => id === 'openAccess')?.fix).toContain('Give the clients certificates');
     },
   );
 

@@ -227,7 +227,7 @@ test('the replay does not begin before a change of permissions that the database
 test.each(['<password>', 'authEnabled', 'authUsers'])('losing the page with %s is reported', async (text) => {
   const { warnings, auth } = await repair(zeroPageWith(database(history()), text), logOf(history()));
   expect(auth.enabled).toBe(false);
-  expect(warnings.join()).toContain('authentication is OFF');
+  expect(warnings.join()).toMatch(/authentication is OFF.*before you start the clients/);
 });
 
 test('a branch that refers to itself loses only that child', async () => {

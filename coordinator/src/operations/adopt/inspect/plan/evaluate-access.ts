@@ -125,12 +125,12 @@ function distinct<T extends CertificateFacts>(all: readonly T[]): T[] {
   return [...new Map(all.map((each) => [each.sha256, each])).values()];
 }
 
-/** Replaces the general advice to enable authentication if Patroni uses the cluster, or might. */
+/** Qualifies the general advice to enable authentication if Patroni uses the cluster, or might. */
 function withPatroniAdvice(
   finding: InspectionFinding,
   patroni: InspectionFacts['patroni'],
 ): InspectionFinding {
   if (patroni === undefined || (patroni.clusters.length === 0 && patroni.problem === null)) return finding;
-  const fix = `Enabling authentication with etcdctl can demote a Patroni primary. Adopt the cluster, then follow the steps of: ${coordinator()} auth enable --dry-run`;
-  return { ...finding, fix };
+  const warning = `Enabling authentication with etcdctl can demote a Patroni primary. Adopt the cluster, then follow the steps of: ${coordinator()} auth enable --dry-run`;
+  return { ...finding, fix: finding.id === 'openAccess' ? `${finding.fix} ${warning}` : warning };
 }

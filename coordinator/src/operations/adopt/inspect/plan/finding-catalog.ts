@@ -101,7 +101,7 @@ const catalog = {
   openAccess: [
     'critical',
     'Anyone who can reach the port can read, change and delete every key.',
-    'Require client certificates on every client port, or enable authentication.',
+    'Give the clients certificates and require them on every client port, or enable authentication.',
   ],
   authenticationDisabled: [
     'info',
