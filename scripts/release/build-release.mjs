@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { checksumFile, releasePaths, versionOfTag, writeChecksums } from './assets.mjs';
 import { changelogSection, publicKeyFile, releaseNotes } from './notes.mjs';
-import { ReleaseError, runProgram } from './programs.mjs';
+import { ReleaseError, runInterruptibly, runProgram } from './programs.mjs';
 
 /**
  * @param {{ root: string, directory: string, tag: string, armoredKey?: string | undefined }} request
  *   `armoredKey` is a secret GPG key without a passphrase. An unset secret of a workflow is empty.
  */
-export function buildRelease({ root, directory, tag, armoredKey = '' }) {
+export async function buildRelease({ root, directory, tag, armoredKey = '' }) {
   const version = versionOfTag(tag);
   const declared = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).version;
   if (declared !== version)
@@ -18,8 +18,9 @@ export function buildRelease({ root, directory, tag, armoredKey = '' }) {
   const section = changelogSection(readFileSync(join(root, 'CHANGELOG.md'), 'utf8'), version);
   requireTaggedSource(root, tag);
 
-  // An interruption then ends only the running program, so the secret key is still deleted below.
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
+  // An interruption stops the package build instead of this process, so the secret key is still deleted below.
+  const interruption = new AbortController();
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => interruption.abort());
   const { assets, notes } = releasePaths(directory);
   const keyring = mkdtempSync(join(tmpdir(), 'gpg-'));
   const { RELEASE_GPG_KEY: _, ...inherited } = process.env;
@@ -31,9 +32,9 @@ export function buildRelease({ root, directory, tag, armoredKey = '' }) {
     mkdirSync(assets, { recursive: true });
     const options = ['--arch=all', `--version=${version}`, `--out=${assets}`, '--lint'];
     if (fingerprint !== undefined) options.push(`--sign=${fingerprint}`);
-    runProgram(process.execPath, [join(root, 'scripts', 'package.mjs'), ...options], {
+    await runInterruptibly(process.execPath, [join(root, 'scripts', 'package.mjs'), ...options], {
       env,
-      stdio: 'inherit',
+      signal: interruption.signal,
     });
     // Only an incremental build needs this file.
     rmSync(join(assets, 'made-from.json'), { force: true });

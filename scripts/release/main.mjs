@@ -12,7 +12,8 @@ const [action, tag, ...extra] = process.argv.slice(2);
 
 try {
   if (tag === undefined || extra.length > 0) throw new ReleaseError(usage);
-  if (action === 'build') buildRelease({ root, directory, tag, armoredKey: process.env.RELEASE_GPG_KEY });
+  if (action === 'build')
+    await buildRelease({ root, directory, tag, armoredKey: process.env.RELEASE_GPG_KEY });
   else if (action === 'draft') draftRelease({ directory, tag, provenance: process.env.RELEASE_PROVENANCE });
   else throw new ReleaseError(usage);
 } catch (error) {

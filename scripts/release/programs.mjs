@@ -1,5 +1,5 @@
 // Runs the programs that a release needs.
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 
 /** A failure whose message is enough for the maintainer. */
 export class ReleaseError extends Error {}
@@ -20,5 +20,24 @@ export function runProgram(program, args, options = {}, failure = undefined) {
   if (status === 0) return String(stdout ?? '');
   if (failure !== undefined && status !== null) throw new ReleaseError(failure);
   const cause = error?.message ?? signal ?? `exit code ${status}`;
+  throw new ReleaseError(`${program} ${args.join(' ')} failed: ${cause}`);
+}
+
+/**
+ * Runs a long program on the terminal, or throws ReleaseError. The signal terminates it, and this waits for its exit.
+ * @param {string} program
+ * @param {readonly string[]} args
+ * @param {{ env: NodeJS.ProcessEnv, signal: AbortSignal }} options
+ */
+export async function runInterruptibly(program, args, options) {
+  const child = spawn(program, args, { ...options, stdio: 'inherit' });
+  /** @type {string | undefined} */
+  let cause;
+  child.on('error', (error) => {
+    cause = options.signal.aborted ? 'interrupted' : error.message;
+  });
+  await new Promise((resolve) => child.on('close', resolve));
+  if (cause === undefined && child.exitCode === 0) return;
+  cause ??= child.signalCode ?? `exit code ${child.exitCode}`;
   throw new ReleaseError(`${program} ${args.join(' ')} failed: ${cause}`);
 }

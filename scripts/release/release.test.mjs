@@ -140,10 +140,16 @@ test.each([
   expect(release(['draft', 'v1.2.3']).stderr).toContain('there is no release');
 });
 
-test('an interrupted build deletes its keyring', () => {
+test.each([
+  ['Ctrl-C', "for (const pid of [process.ppid, process.pid]) process.kill(pid, 'SIGINT');"],
+  ['a SIGTERM to the script alone', "process.kill(process.ppid, 'SIGTERM'); setTimeout(() => {}, 20_000);"],
+])('%s stops the build and deletes its keyring', (_, build) => {
   mkdirSync(join(root, 'tmp'));
-  write('scripts/package.mjs', "for (const pid of [process.ppid, process.pid]) process.kill(pid, 'SIGINT');");
-  expect(release(['build', 'v1.2.3'], { TMPDIR: join(root, 'tmp') })).toMatchObject({ status: 1 });
+  write('scripts/package.mjs', build);
+  expect(release(['build', 'v1.2.3'], { TMPDIR: join(root, 'tmp') })).toMatchObject({
+    status: 1,
+    stderr: expect.stringMatching(/failed: (interrupted|SIGINT)/),
+  });
   expect(readdirSync(join(root, 'tmp'))).toEqual([]);
 });
 
