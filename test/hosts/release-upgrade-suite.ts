@@ -210,6 +210,13 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
       await mirror.stop();
     }
 
+    // An operator who skips these steps must be able to return to them.
+    const [, downgrade] = readTutorial('../../CHANGELOG.md', {})[1]!.text.split('\n');
+    await shell(downgrade!);
+    const skipped = await first.run('coordinator', 'status');
+    expect(skipped.stdout + skipped.stderr).toMatch(/cluster\.yaml.*damaged/);
+    await shell(readTutorial('../../CHANGELOG.md', {})[0]!.text.split('\n')[0]!);
+
     const [, archives] = /The archive is in `(\S+)`/.exec(changelog)!;
     const previous = JSON.parse(original);
     previous.etcd.install = { from: 'file', file: `${archives}${sha256}`, sha256 };
