@@ -22,7 +22,17 @@ beforeEach(() => {
 it('probes each host once, continues after a failure and audits each host as a step', async () => {
   vi.mocked(runSshCall).mockRejectedValue(new Error('ssh is broken'));
   const { state, nodeAddresses } = (await bootstrappedTestCluster()).cluster;
-  const context = silentContext(state.path);
+  const done: string[] = [];
+  const context = {
+    ...silentContext(state.path),
+    progress: {
+      async phase<T>(title: string, run: (report: { note(): void }) => Promise<T>) {
+        const value = await run({ note: () => {} });
+        done.push(title);
+        return value;
+      },
+    },
+  };
   const change = installAgentsChange(context, {
     targets: resolveInstallTargets(nodeAddresses, [], []),
     settings: { options: [], configFile: undefined, user: undefined },
@@ -33,6 +43,8 @@ it('probes each host once, continues after a failure and audits each host as a s
   });
   expect(resultOfChange(await runChange(context, change))).toHaveLength(3);
   expect(runSshCall).toHaveBeenCalledTimes(3);
+  expect(done).not.toContain('Install etcd-agent on 3 hosts');
+  expect(done).toContain('Inspect 3 hosts');
   const steps = nodeAddresses.map(({ name }) => ({
     step: `install on ${name}`,
     outcome: 'failed',
