@@ -7,9 +7,14 @@ import type { ClusterObservation } from './observe-cluster.js';
 const memberId = '8e9e05c52164694d' as MemberId;
 
 /** An observation of a single member at `index`. Omit `index` for an unreachable member. */
-function observation(index?: number, { reads = true } = {}): ClusterObservation {
+function observation(
+  index?: number,
+  { reads = true, commit = index, applied = index } = {},
+): ClusterObservation {
   const status =
-    index === undefined ? undefined : { memberId, raftTerm: '2', raftAppliedIndex: String(index) };
+    index === undefined
+      ? undefined
+      : { memberId, raftTerm: '2', raftIndex: String(commit), raftAppliedIndex: String(applied) };
   return {
     light: false,
     endpoints: [
@@ -62,6 +67,19 @@ describe("a member's raft term and index, which the agent records to detect a ro
     expect(observationHistory.positions()).toEqual([]);
     addObservation(observationHistory, observation(10), 61_000);
     expect(observationHistory.positions()).toEqual([{ memberId, term: '2', index: '9' }]);
+  });
+
+  it.each([
+    ['the commit index has advanced twice', [5, 5, 6, 7, 8], {}, '6'],
+    ['the commit index has advanced once', [5, 5, 6, 6], {}, undefined],
+    ['the commit index has fallen in between', [5, 6, 3, 4], {}, undefined],
+    ['only the applied index advances', [5, 6, 7, 8], { commit: 9 }, undefined],
+    ['etcd reports no commit index', [5, 6, 7, 8], { applied: 0 }, undefined],
+  ])('are recorded without a read only after further commits: %s', (_, indexes, status, index) => {
+    const history = new ObservationHistory([]);
+    for (const [ms, each] of indexes.entries())
+      addObservation(history, observation(each, { reads: false, ...status }), ms);
+    expect(history.positions()[0]?.index).toBe(index);
   });
 
   it('are not recorded if the member later reports a lower index', () => {

@@ -30,6 +30,8 @@ export class ObservationHistory {
     string,
     { readonly position: StoredRaftPosition; readonly untilMs: number }
   >();
+  /** By member: its positions at the last few increases of its commit index, oldest first. */
+  private readonly commits = new Map<string, { position: StoredRaftPosition; commit: bigint }[]>();
   private readonly settled: Map<string, StoredRaftPosition>;
 
   constructor(known: readonly StoredRaftPosition[]) {
@@ -113,6 +115,20 @@ export class ObservationHistory {
     // therefore shows that the position reported in the previous poll is now on disk.
     if (before !== undefined && list !== undefined && BigInt(index) >= BigInt(before.position.index))
       this.settle(before.position);
+    // etcd 3.3 reports no commit index.
+    if (raftAppliedIndex !== '0') this.noteCommit({ memberId, term, index }, BigInt(raftIndex));
+  }
+
+  /**
+   * Settles positions even if a slow disk makes every read time out. The raft loop advances the commit index only after it
+   * has written the previous batch to the WAL. It must advance twice, because one increase may come from a restart.
+   */
+  private noteCommit(position: StoredRaftPosition, commit: bigint): void {
+    const earlier = this.commits.get(position.memberId) ?? [];
+    if (earlier.at(-1)?.commit === commit) return;
+    const increases = [...earlier.filter((each) => each.commit < commit), { position, commit }];
+    if (increases.length > 2) this.settle(increases[0]!.position);
+    this.commits.set(position.memberId, increases.slice(-2));
   }
 
   private settle({ memberId, term, index }: StoredRaftPosition): void {
