@@ -28,7 +28,7 @@ async function member() {
   await host.store.saveSpec(spec);
   Object.assign(host.services, { kind: 'process', onChange: () => () => {}, close: async () => {} });
   Object.assign(host, {
-    peers: { close() {} },
+    peers: { onDisconnect: () => () => {}, close() {} },
     chance: { fraction: () => 0 },
     managed: { save: async () => {} },
     database: { isStaged: async () => false },

@@ -195,6 +195,9 @@ describe('a planned stop', () => {
   };
 
   it('is announced to the peers, and runs only after a full observation', async () => {
+    // A peer that has just become unreachable would make every poll a full one.
+    const { view } = node.host.peers;
+    node.host.peers.view = (each, ...rest) => view({ ...each, name: 'etcd0' }, ...rest);
     const services: string[] = [];
     await runRounds(
       planStop,

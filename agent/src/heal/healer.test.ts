@@ -39,7 +39,7 @@ async function openHealer(parts: HealerDependencies = defaultHealerDependencies)
       observations: async () => ({ members: [] }),
     },
     services: { onChange: () => () => {} },
-    peers: { close() {} },
+    peers: { onDisconnect: () => () => {}, close() {} },
   } as unknown as AgentHost;
   return Healer.open(
     host,

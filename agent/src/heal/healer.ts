@@ -31,7 +31,7 @@ import type { TransferHistory } from './observe/transfer-history.js';
 import { stopClaimOf } from './plan/guards/precedence.js';
 import { forbidsManualStart, isBriefPlannedStop } from './plan/manual-start.js';
 import type { DatabaseFacts } from './plan/observed-state.js';
-import { busyMs, hasSlowReads, idleMs, isQuiet, pollIntervalMs, retryMs } from './poll-interval.js';
+import { allowsLightPoll, busyMs, idleMs, isQuiet, pollIntervalMs, retryMs } from './poll-interval.js';
 import { isStale, staleReason } from './staleness.js';
 import { StateRecorder } from './state-recorder.js';
 import { StepRunner } from './step-runner.js';
@@ -60,7 +60,7 @@ export class Healer {
   private readonly stateRecorder: StateRecorder;
   private readonly bootGuard: BootGuard;
   private readonly loop = new Loop();
-  private unsubscribe = () => {};
+  private subscriptions: (() => void)[] = [];
   private last: HealAssessment | undefined;
   private suspendedUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -138,10 +138,16 @@ export class Healer {
   }
 
   start(): void {
-    this.unsubscribe = this.host.services.onChange(() => {
-      this.observer.cluster.interrupt();
-      this.wake();
-    });
+    this.subscriptions = [
+      this.host.services.onChange(() => {
+        this.observer.cluster.interrupt();
+        this.wake();
+      }),
+      this.host.peers.onDisconnect((node) => {
+        // A peer that keeps closing new links must not cause continuous polling.
+        if (this.last?.observed.peers.some((peer) => peer.node === node && peer.kind === 'up')) this.wake();
+      }),
+    ];
     this.loop.start(this.host.clock, {
       prepare: () =>
         this.events.record('started', 'agent', 'the agent started monitoring the cluster').catch(() => {}),
@@ -183,8 +189,8 @@ export class Healer {
     return message && `the last attempt failed: ${message}`;
   }
 
-  lastQuorum(): LastQuorum | null {
-    return this.observer.cluster.lastQuorum.report(this.nowMs);
+  lastQuorum(): Promise<LastQuorum | null> {
+    return this.observer.cluster.witness.report();
   }
 
   /** The members' highest known positions, including one that a peer has proven the local WAL to lack. */
@@ -238,7 +244,7 @@ export class Healer {
   }
 
   async close(): Promise<void> {
-    this.unsubscribe();
+    for (const unsubscribe of this.subscriptions) unsubscribe();
     await Promise.all([this.loop.close(), this.offline.close()]);
     this.observer.close();
   }
@@ -319,10 +325,8 @@ export class Healer {
     const suspendedMs = this.suspendedUntilMs - this.nowMs;
     // The watchdog needs a heartbeat during a long suspension too.
     if (suspendedMs > 0) return Math.min(suspendedMs, suspendMsMax);
-    const assessment = await this.assess({
-      light: this.last !== undefined && isQuiet(this.last) && !hasSlowReads(this.last),
-      refresh: false,
-    });
+    const light = this.last !== undefined && allowsLightPoll(this.last);
+    const assessment = await this.assess({ light, refresh: false });
     this.last = assessment;
     this.ownState = assessment && nextLocalMemberState(this.ownState, assessment, this.nowMs);
     if (assessment === undefined) {

@@ -15,6 +15,8 @@ const jitterMs = 1_500;
 export const busyMs = 100;
 /** If a linearizable read takes this long, the members are polled concurrently. */
 const slowReadMs = 200;
+/** A host that shuts down stops its agent and etcd in either order, within about this time. */
+const shutdownMs = 3_000;
 /** Initial retry delay after a failed step. */
 export const retryMs = 500;
 /** Maximum backoff for a step that keeps failing. */
@@ -27,7 +29,8 @@ export function pollIntervalMs(
   { needsFastPolling }: Pick<MaintenanceState, 'needsFastPolling'>,
   inactiveMs: number,
 ): number {
-  if (isQuiet(assessment)) return needsFastPolling ? retryMs : idleMs + chance.fraction() * jitterMs;
+  if (isQuiet(assessment))
+    return needsFastPolling || isPeerLeaving(assessment) ? retryMs : idleMs + chance.fraction() * jitterMs;
   if (inactiveMs < 3_000) return busyMs;
   const { cluster } = assessment.observed;
   // Half of the status requests to a slow member time out, so rare polls would miss the advancing commit index.
@@ -40,9 +43,15 @@ export function backoffMs(failures: number): number {
   return Math.min(retryMs * 1.5 ** failures, retryMsMax);
 }
 
-/** A light poll queries the members in turn, so slow reads would add up and delay the latency verdict. */
-export function hasSlowReads({ observation }: HealAssessment): boolean {
-  return observation.endpoints.some(({ readMs = 0 }) => readMs >= slowReadMs);
+/** A light poll queries the members in turn, so slow reads and timeouts would add up and delay its result. */
+export function allowsLightPoll(last: HealAssessment): boolean {
+  const hasSlowReads = last.observation.endpoints.some(({ readMs = 0 }) => readMs >= slowReadMs);
+  return isQuiet(last) && !hasSlowReads && !isPeerLeaving(last);
+}
+
+/** The peer's next start may need this agent as a witness, so its absence must be noticed before the host is back. */
+function isPeerLeaving({ observed }: HealAssessment): boolean {
+  return observed.peers.some((peer) => peer.kind === 'silent' && peer.forMs < shutdownMs);
 }
 
 /** Returns true if the node is healthy and idle, in which case the agent can poll less often. */

@@ -105,7 +105,7 @@ export interface PeerLinks {
   ): Promise<LeaderTransferClaim>;
   /** Fetches the peer's recent webhook deliveries. Rejects if the peer is too old to provide them. */
   deliveries(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<PeerDeliveries>;
-  /** See `peer.lastQuorum`. Rejects if the peer is too old to provide it. */
+  /** See `peer.witness`. Rejects if the peer is too old to provide it. */
   lastQuorum(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<LastQuorum | null>;
   /** See `peer.logEntry`. Rejects if the peer is too old to provide it. */
   logEntry(
@@ -116,6 +116,8 @@ export interface PeerLinks {
   ): Promise<string | null>;
   /** Fetches the state of the peer's log archive. Rejects if the peer is too old to provide it. */
   archive(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<ArchiveStatus | null>;
+  /** Calls `listener` when a peer closes its link, as it does at a shutdown. Returns a function that unsubscribes. */
+  onDisconnect(listener: (node: string) => void): () => void;
   close(): void;
 }
 

@@ -5,10 +5,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import { newLeaf, otherCa, testCa, testIdentity } from '../certificates/testing/test-pki.js';
 import { openPeerLinks } from './peer-links.js';
 
-/** Starts a server with the given identity, and returns a function that queries it as etcd1. */
-async function serveAs(identity: string, authority = testCa) {
+/** Starts a server with the given identity, which the links expect to be etcd1. */
+async function serve(identity: string, authority: typeof testCa, handlers: object, methods = agentMethods) {
   const leaf = await newLeaf({ authority, uris: [`etcd-agent://${identity}`] });
-  const handlers = { 'peer.monitoring': async () => ({ now: new Date().toISOString(), revoked: [] }) };
   const server = await listenLink({
     host: '127.0.0.1',
     port: 0,
@@ -17,7 +16,7 @@ async function serveAs(identity: string, authority = testCa) {
     admit: () => ({
       kind: 'admit',
       subprotocol: subprotocols.link,
-      serve: (channel) => serveRpc(channel, agentMethods, 'peer', handlers as never, undefined),
+      serve: (channel) => serveRpc(channel, methods, 'peer', handlers as never, undefined),
     }),
   });
   const links = openPeerLinks();
@@ -26,7 +25,15 @@ async function serveAs(identity: string, authority = testCa) {
     await server.close();
   });
   const peer = { name: 'etcd1', address: '127.0.0.1', port: server.port, clientURLs: [] };
-  return (certificateSha256 = readCertificate(leaf.certificate).fingerprint256) =>
+  const certificateSha256 = readCertificate(leaf.certificate).fingerprint256;
+  return { links, server, peer: { ...peer, certificateSha256 } };
+}
+
+/** Returns a function that queries such a server. */
+async function serveAs(identity: string, authority = testCa) {
+  const handlers = { 'peer.monitoring': async () => ({ now: new Date().toISOString(), revoked: [] }) };
+  const { links, peer } = await serve(identity, authority, handlers);
+  return (certificateSha256 = peer.certificateSha256) =>
     links.monitoring({ ...peer, certificateSha256 }, testIdentity, 60_000);
 }
 
@@ -48,4 +55,15 @@ test('an open connection is not reused after the peer has been enrolled again', 
   const query = await serveAs('c/agent/etcd1');
   expect(await query()).toMatchObject({ revoked: [] });
   await expect(query('d'.repeat(64))).rejects.toThrow('outdated certificate');
+});
+
+test('a peer of level 14 is asked for its last quorum, and its shutdown is reported', async () => {
+  const quorum = { ageMs: 1, serving: [], absent: ['etcd0'] };
+  const { 'peer.witness': _, ...methods } = agentMethods;
+  const handlers = { 'peer.lastQuorum': async () => ({ quorum }) };
+  const { links, server, peer } = await serve('c/agent/etcd1', testCa, handlers, methods as never);
+  expect(await links.lastQuorum(peer, testIdentity, 60_000)).toEqual(quorum);
+  const disconnected = new Promise((resolve) => links.onDisconnect(resolve));
+  await server.close();
+  expect(await disconnected).toBe('etcd1');
 });

@@ -43,6 +43,7 @@ const membershipMsMax = 2_000;
 export function openPeerLinks(): PeerLinks {
   const links = new Map<string, OpenLink>();
   const dialling = new Map<string, Promise<OpenLink>>();
+  const disconnectListeners = new Set<(node: string) => void>();
   let closed = false;
 
   async function linkTo(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<OpenLink> {
@@ -62,7 +63,9 @@ export function openPeerLinks(): PeerLinks {
       }
       links.set(peer.name, link);
       link.channel.onClose(() => {
-        if (links.get(peer.name) === link) links.delete(peer.name);
+        if (links.get(peer.name) !== link) return;
+        links.delete(peer.name);
+        for (const listener of disconnectListeners) listener(peer.name);
       });
       return link;
     } finally {
@@ -109,7 +112,8 @@ export function openPeerLinks(): PeerLinks {
     },
     async lastQuorum(peer, self, deadlineMs) {
       const { caller } = await linkTo(peer, self, deadlineMs);
-      return (await caller.call('peer.lastQuorum', {}, deadlineMs)).quorum;
+      const response = await ignoreUnknownMethod(caller.call('peer.witness', {}, deadlineMs));
+      return (response ?? (await caller.call('peer.lastQuorum', {}, deadlineMs))).quorum;
     },
     async archive(peer, self, deadlineMs) {
       const { caller } = await linkTo(peer, self, sharedDialMsMax);
@@ -123,6 +127,10 @@ export function openPeerLinks(): PeerLinks {
     async claimTransfer(peer, self, term, deadlineMs) {
       const { caller } = await linkTo(peer, self, deadlineMs);
       return caller.call('peer.claimTransfer', { term }, deadlineMs);
+    },
+    onDisconnect(listener) {
+      disconnectListeners.add(listener);
+      return () => disconnectListeners.delete(listener);
     },
     close() {
       closed = true;

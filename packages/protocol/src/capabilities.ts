@@ -67,6 +67,9 @@ export const capabilityLevels = {
 
   /** `peer.lastQuorum`. */
   lastQuorum: 14,
+
+  /** `peer.witness`. */
+  witness: 15,
 } as const;
 
 export type Capability = keyof typeof capabilityLevels;

@@ -141,6 +141,7 @@ describe("the agent's RPC methods", () => {
       'peer.view': 'coordinator peer',
       'peer.independence': 'peer',
       'peer.latency': 'coordinator peer',
+      'peer.witness': 'peer',
       'peer.lastQuorum': 'peer',
       'peer.logEntry': 'peer',
       'peer.reportClone': 'peer',

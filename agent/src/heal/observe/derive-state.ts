@@ -204,7 +204,8 @@ function key(list: readonly Member[]): string {
     .join('\n');
 }
 
-function nodeOf(spec: MemberSpec, { peerURLs }: Member): string {
+/** Returns '' if no node of the spec has the member's address. */
+export function nodeOf(spec: MemberSpec, { peerURLs }: Member): string {
   return spec.initialCluster.find((each) => each.peerURLs.some((url) => peerURLs.includes(url)))?.name ?? '';
 }
 

@@ -144,6 +144,7 @@ export class Observer {
   }
 
   close(): void {
+    this.cluster.witness.close();
     this.cluster.disconnect();
     this.host.peers.close();
   }

@@ -3,6 +3,7 @@
  * Rules check that duration, so a single bad observation never triggers an action.
  */
 import { type MemberId, quorum } from '@etcd-agent/etcd';
+import type { PeerView } from '@etcd-agent/protocol';
 import type { ClusterMember, ObservedState } from './observed-state.js';
 
 type ConditionInput = Omit<ObservedState, 'durations'>;
@@ -66,8 +67,32 @@ export function unreachableQuorumPeers({
   return unreachable.length > 0 && unreachable.length + 1 >= quorum(others.length + 1) ? unreachable : [];
 }
 
+/** An agent compares its WAL with a peer's records, and stops etcd, within this time of reaching that peer. */
+const comparisonMsMax = 3_000;
+
+/**
+ * Returns the peers whose etcd awaits a quorum, and whose agent has yet to compare its WAL with a record that this member's
+ * log does not reach. If such a peer was rolled back, this member's vote could elect it.
+ */
+export function uncheckedPeers({ peers, disk }: Pick<ObservedState, 'peers' | 'disk'>): readonly string[] {
+  if (disk.kind !== 'checked' || disk.position === undefined) return [];
+  const ownIndex = BigInt(disk.position.index);
+  const views = peers.flatMap((peer) => (peer.kind === 'up' ? peer.view : []));
+  const lacksRecordOf = (starting: PeerView, recorder: PeerView): boolean =>
+    recorder.remembered.some(
+      ({ memberId, index }) => memberId === starting.memberId && BigInt(index) > ownIndex,
+    ) &&
+    starting.sights.some(
+      ({ node, agent, agentForMs }) =>
+        node === recorder.node && (agent !== 'up' || agentForMs < comparisonMsMax),
+    );
+  return views
+    .filter((view) => view.etcd === 'starting' && views.some((recorder) => lacksRecordOf(view, recorder)))
+    .map(({ node }) => node);
+}
+
 /** Returns the peers that count toward quorum. Permanently removed nodes are excluded. */
-function desiredPeers({
+export function desiredPeers({
   peers,
   localNode,
 }: Pick<ObservedState, 'peers' | 'localNode'>): ObservedState['peers'] {
@@ -175,6 +200,7 @@ function isInactive({ cluster, peers, localNode, own }: ConditionInput, member: 
   );
 }
 
-function isAlive(etcd: string): boolean {
+/** Whether a state in an agent's view means that the etcd process runs. */
+export function isAlive(etcd: string): boolean {
   return etcd === 'healthy' || etcd === 'unhealthy' || etcd === 'starting';
 }

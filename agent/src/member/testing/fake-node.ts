@@ -102,7 +102,7 @@ export class FakeNode {
           return { id, mountPoint };
         },
       },
-      peers: { close() {} },
+      peers: { onDisconnect: () => () => {}, close() {} },
       database: { isStaged: async () => false },
       installedEtcd: async () => '3.5.30',
       readLatencyMetrics: async () => undefined,

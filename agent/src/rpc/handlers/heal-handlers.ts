@@ -29,6 +29,7 @@ type HealMethods = Pick<
   AgentMethods,
   | 'peer.view'
   | 'peer.independence'
+  | 'peer.witness'
   | 'peer.lastQuorum'
   | 'peer.logEntry'
   | 'peer.reportClone'
@@ -70,7 +71,12 @@ export const healHandlers: RpcHandlers<HealMethods, RpcCallContext> = {
     memberId: await independentLocalMember(host, await reconciler.healer.spec()),
   }),
 
-  'peer.lastQuorum': async (_params, { reconciler: { healer } }) => ({ quorum: healer.lastQuorum() }),
+  'peer.witness': async (_params, { reconciler: { healer } }) => ({ quorum: await healer.lastQuorum() }),
+
+  async 'peer.lastQuorum'(_params, { reconciler: { healer } }) {
+    const quorum = await healer.lastQuorum();
+    return { quorum: quorum && { ageMs: quorum.ageMs, serving: quorum.serving, absent: quorum.absent } };
+  },
 
   async 'peer.logEntry'({ index }, { host }) {
     const spec = await host.store.spec();

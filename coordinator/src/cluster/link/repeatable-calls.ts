@@ -107,6 +107,7 @@ const rules: { readonly [M in keyof AgentMethods]: Rule<M> } = {
   'peer.deliveries': 'readOnly',
   'peer.independence': 'readOnly',
   'peer.latency': 'readOnly',
+  'peer.witness': 'readOnly',
   'peer.lastQuorum': 'readOnly',
   'peer.logEntry': 'readOnly',
   'peer.reportClone': 'idempotent',

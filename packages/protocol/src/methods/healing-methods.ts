@@ -11,6 +11,7 @@ import {
   healStatusSchema,
   lastQuorumSchema,
   peerViewSchema,
+  witnessedQuorumSchema,
 } from '../schemas/member/healing.js';
 import {
   outageReportSchema,
@@ -29,7 +30,13 @@ export const healingMethods = defineMethods({
     params: z.strictObject({}),
     result: z.strictObject({ memberId: hexIdSchema.nullable() }),
   },
-  /** Returns null if the member has not served since the agent started. */
+  /** Returns null unless the member has served while a voter was absent. */
+  'peer.witness': {
+    roles: ['peer'],
+    params: z.strictObject({}),
+    result: z.strictObject({ quorum: witnessedQuorumSchema.nullable() }),
+  },
+  /** `peer.witness` without the barrier, for agents of level 14. */
   'peer.lastQuorum': {
     roles: ['peer'],
     params: z.strictObject({}),

@@ -8,13 +8,13 @@ import type { StoredState } from '../stored-state.js';
 import { BackgroundProbe } from './background-probe.js';
 import { EtcdClients } from './etcd-clients.js';
 import { FutileQueries } from './futile-queries.js';
-import { LastQuorumTracker } from './last-quorum.js';
 import type { ObservationHistory } from './observation-history.js';
 import { type ClusterObservation, observeCluster } from './observe-cluster.js';
+import { QuorumWitness } from './quorum-witness.js';
 import type { ServedReadTracker } from './served-reads.js';
 
 export class ClusterPoller {
-  readonly lastQuorum = new LastQuorumTracker();
+  readonly witness: QuorumWitness;
   private readonly respondedMs = new Map<string, number>();
   private readonly interruptions = new Set<() => void>();
   private readonly clients: EtcdClients;
@@ -26,6 +26,7 @@ export class ClusterPoller {
     private readonly served: ServedReadTracker,
     onResponse: () => void,
   ) {
+    this.witness = new QuorumWitness(host);
     this.clients = new EtcdClients(host);
     this.backgroundProbe = new BackgroundProbe(host.clock, onResponse);
   }
@@ -47,8 +48,9 @@ export class ClusterPoller {
       .filter((name) => name !== spec.node && !spec.unwanted.includes(name));
     // A repair changes the number of voters, so the nodes do not show whether a quorum is possible.
     const voters = ownRuns || journal !== undefined ? [] : others;
+    const trusted = isReenrolled ? withoutPeerPins(spec) : spec;
     const queries = observeCluster(this.host, {
-      spec: isReenrolled ? withoutPeerPins(spec) : spec,
+      spec: trusted,
       identity,
       credentials,
       clients: this.clients,
@@ -63,7 +65,7 @@ export class ClusterPoller {
     if (observation === undefined) return undefined;
     const untilMs = clock.monotonicMs();
     this.history.add(observation, untilMs, fromMs);
-    this.lastQuorum.add(spec, observation, fromMs, untilMs);
+    this.witness.add({ spec: trusted, identity, observation, pid, fromMs, untilMs });
     const own = observation.endpoints.find(({ node }) => node === spec.node);
     this.served.add(own, pid, { at, fromMs, untilMs });
     return observation;

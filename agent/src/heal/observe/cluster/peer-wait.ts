@@ -8,7 +8,7 @@ import * as z from 'zod';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { StateFile } from '../../../host/state/state-file.js';
 import type { StoredIdentity } from '../../../host/state/store.js';
-import { isIsolated, isStopped, unreachableQuorumPeers } from '../../plan/conditions.js';
+import { isIsolated, isStopped, uncheckedPeers, unreachableQuorumPeers } from '../../plan/conditions.js';
 import type { ObservedState, PeerWaitFacts } from '../../plan/observed-state.js';
 
 /** The peer has just responded, and answers from memory. */
@@ -18,7 +18,7 @@ const recordAgeMsMax = 60_000;
 
 const recordSchema = z.object({ bootId: z.string(), savedMs: z.number(), forMs: z.number() });
 
-type Facts = Pick<ObservedState, 'service' | 'own' | 'cluster' | 'peers' | 'localNode'>;
+type Facts = Pick<ObservedState, 'service' | 'own' | 'cluster' | 'peers' | 'localNode' | 'disk'>;
 
 export class PeerWait {
   private sinceMs: number | undefined;
@@ -35,7 +35,9 @@ export class PeerWait {
     const { own, cluster } = facts;
     if ('healthy' in own && own.healthy) await this.end();
     const hasQuorum = cluster.kind === 'known';
-    const lacksReports = hasQuorum ? isIsolated(facts) : unreachableQuorumPeers(facts).length > 0;
+    const lacksReports = hasQuorum
+      ? isIsolated(facts)
+      : unreachableQuorumPeers(facts).length > 0 || uncheckedPeers(facts).length > 0;
     if (!lacksReports || !isStopped(facts)) return undefined;
     const { clock } = this.host;
     this.sinceMs ??= clock.monotonicMs() - (await this.recordedMs());

@@ -156,6 +156,59 @@ describe('a stopped etcd with intact data', () => {
       },
     );
 
+    describe('and a peer has committed a barrier without this member', () => {
+      const voters = [0, 1, 2].map((at) => ({ id: testMemberId(at), node: `etcd${at}` }));
+      const stateWith = (barrier: object | undefined, change = {}, disk = checked()) => {
+        const quorum = { by: 'etcd1', ageMs: 300_000, serving: [], absent: ['etcd2'], ...change };
+        const quorums = [{ ...quorum, barrier: barrier && { term: '3', index: '101', voters, ...barrier } }];
+        return withSomePeers({ quorums }, one, { disk });
+      };
+
+      it.each([
+        ['follows its WAL', {}],
+        ['has a later term than its longer WAL', { term: '4', index: '90' }],
+      ])('starts without the wait if the barrier %s', (_, barrier) => {
+        expect(planHeal(stateWith(barrier)).decision).toMatchObject({
+          step: { kind: 'startEtcd' },
+          why: expect.stringContaining("etcd1 confirms that a majority has all of this member's writes"),
+        });
+      });
+
+      it.each([
+        ['the peer no longer vouches for it, or is too old', undefined, {}],
+        ['another member was the absent one', {}, { absent: ['etcd3'] }],
+        ['the peer last served over five minutes ago', {}, { ageMs: 300_001 }],
+        ['the WAL contains it', { index: '100' }, {}],
+        ['the WAL has a later term', { term: '2' }, {}],
+        ['a voter was added', { voters: [...voters, { id: testMemberId(3), node: 'etcd3' }] }, {}],
+        ['a voter moved to another node', { voters: voters.with(0, { ...voters[0]!, node: '' }) }, {}],
+        ['this member was replaced', { voters: voters.with(2, { id: testMemberId(7), node: 'etcd2' }) }, {}],
+      ])('waits if %s', (_, barrier, change) => {
+        expectWaiting(stateWith(barrier, change), /starts anyway in 60 s/);
+      });
+
+      it('still refuses a disk that an agent knows to be rolled back', () => {
+        const remembered = { term: '3', index: '101', by: 'etcd1' };
+        expect(plannedStep(stateWith({}, {}, checked({ behind: true, remembered })))).toBeUndefined();
+      });
+    });
+
+    it.each([
+      ['has not reached the agent with that record', {}, undefined],
+      ['has only just reached that agent', { agent: 'up', agentForMs: 2_999 }, undefined],
+      ['has had time to compare its WAL', { agent: 'up', agentForMs: 3_000 }, 'startEtcd'],
+      ['has stopped its etcd', { etcd: 'down' }, 'startEtcd'],
+      ['has not reached it, but this member is as current as the record', { index: '100' }, 'startEtcd'],
+      ['has not reached it for a minute', { forMs: 60_000 }, 'startEtcd'],
+    ])('does not elect a peer that may lack recorded entries: the peer %s', (_, change, step) => {
+      const defaults = { agent: 'silent', agentForMs: 0, etcd: 'starting', index: '101', forMs: 0 };
+      const { agent, agentForMs, etcd, index, forMs } = { ...defaults, ...change };
+      const sights = [{ node: 'etcd1', agent, agentForMs, etcd: 'silent', etcdForMs: 0 }];
+      const remembered = [{ memberId: testMemberId(0), term: '3', index }];
+      const peers = [peer(0, { etcd, sights } as never), peer(1, { remembered })];
+      expect(plannedStep(withSomePeers({ forMs }, peers))?.kind).toBe(step);
+    });
+
     it('keeps waiting if the last quorum included one of two missing nodes', () => {
       const peers = [peer(0), peer(1), unreachablePeer(3), unreachablePeer(4)];
       const stepWithout = (absent: string[]) => {

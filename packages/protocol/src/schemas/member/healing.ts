@@ -115,7 +115,7 @@ export const peerViewSchema = z.strictObject({
   sights: z.array(reachabilitySchema).max(9),
   /**
    * The highest raft position that this agent has seen for each member. A position is included only after a later
-   * linearizable read shows that the member has written it to disk.
+   * linearizable read, or later commits, show that the member has written it to disk.
    */
   remembered: z.array(raftPositionSchema.extend({ memberId: hexIdSchema })).max(32),
 });
@@ -125,10 +125,25 @@ export type PeerView = z.infer<typeof peerViewSchema>;
 export const lastQuorumSchema = z.strictObject({
   ageMs: z.int().min(0),
   serving: z.array(hexIdSchema).max(32),
-  /** The nodes whose agent and etcd were already silent before that observation, and have been ever since. */
+  /** The nodes whose etcd had already stopped before that quorum, and has not been seen since. */
   absent: z.array(nameSchema).max(32),
 });
-export type LastQuorum = z.infer<typeof lastQuorumSchema>;
+
+export const witnessedQuorumSchema = z.strictObject({
+  ...lastQuorumSchema.shape,
+  /**
+   * An entry that the voters committed without the absent nodes, with the commit index just after it. Omitted if the
+   * agent cannot vouch for it, for example because its member has restarted.
+   */
+  barrier: z
+    .strictObject({
+      ...raftPositionSchema.shape,
+      /** `node` is '' if the agent's spec does not have the member. */
+      voters: z.array(z.strictObject({ id: hexIdSchema, node: z.string().max(253) })).max(32),
+    })
+    .optional(),
+});
+export type LastQuorum = z.infer<typeof witnessedQuorumSchema>;
 
 /**
  * The largest database for which routine comparisons use HashKV, which blocks writes for about a second at this size.
