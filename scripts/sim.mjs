@@ -20,7 +20,7 @@ Exits with 0 only if every run passes.
   --slowness       slow down the leader's disk
   --damage         change a value silently, and let other members copy it
   --forced         run one member with --force-new-cluster
-  --boots          reboot a sound majority, which must serve in time
+  --boots          reboot hosts together or in turn; they must serve in time
   --plant NAME     disable a guard, which the invariants must detect
   --scenarios      run the scenarios instead of seeds
   --scenario NAME  run the scenarios whose names contain NAME

@@ -131,6 +131,46 @@ export const quorumScenarios: readonly FaultScenario[] = [
     ends: { kind: 'healed', withinMs: 240_000 },
   },
   {
+    name: 'no write is lost when a disk is rolled back after its member returned while its witness was cut off',
+    nodes: 3,
+    faults: [
+      { atMs: 0, fault: { kind: 'powerCut', on: 'follower', forMs: 40_000 } },
+      { atMs: 30_000, fault: { kind: 'silence', on: 'secondFollower' } },
+      { atMs: 70_000, fault: { kind: 'copyDisk', on: 'follower' } },
+      { atMs: 120_000, fault: { kind: 'powerCut', on: 'leader', forMs: 50_000 } },
+      { atMs: 120_000, fault: { kind: 'rollBack', on: 'follower' } },
+      { atMs: 121_000, fault: { kind: 'mendNetwork' } },
+    ],
+    ends: { kind: 'healed', withinMs: 240_000 },
+  },
+  {
+    name: 'no write is lost when a disk is rolled back and its witness could not reach it, but the leader could',
+    nodes: 3,
+    faults: [
+      { atMs: 0, fault: { kind: 'partition', from: ['secondFollower'], to: ['follower'], oneWay: false } },
+      { atMs: 5_000, fault: { kind: 'copyDisk', on: 'follower' } },
+      { atMs: 20_000, fault: { kind: 'silence', on: 'secondFollower' } },
+      { atMs: 70_000, fault: { kind: 'powerCut', on: 'leader', forMs: 50_000 } },
+      { atMs: 70_000, fault: { kind: 'rollBack', on: 'follower' } },
+      { atMs: 71_000, fault: { kind: 'mendNetwork' } },
+    ],
+    ends: { kind: 'healed', withinMs: 240_000 },
+  },
+  {
+    name: 'a rolled-back member stays stopped if the disk of its witness is rolled back too',
+    nodes: 3,
+    faults: [
+      { atMs: 0, fault: { kind: 'copyDisk', on: 'follower' } },
+      { atMs: 0, fault: { kind: 'copyDisk', on: 'secondFollower' } },
+      { atMs: 60_000, fault: { kind: 'powerCut', on: 'follower', forMs: 60_000 } },
+      { atMs: 61_000, fault: { kind: 'rollBack', on: 'follower' } },
+      { atMs: 90_000, fault: { kind: 'powerCut', on: 'leader', forMs: 60_000 } },
+      { atMs: 90_000, fault: { kind: 'rollBack', on: 'secondFollower' } },
+    ],
+    ends: { kind: 'quiet' },
+    losesWrites: true,
+  },
+  {
     name: 'two rolled-back members stay stopped after the intact host has gone, and after their own reboot',
     nodes: 3,
     faults: [

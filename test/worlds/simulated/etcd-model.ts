@@ -84,6 +84,8 @@ export interface EtcdProcess {
   kill(): void;
   /** SIGTERM. Resolves when the process has exited. */
   stop(): Promise<void>;
+  /** Refuses new requests, as etcd does while it waits for its clients to disconnect. Raft keeps working. */
+  closeClientPort(): void;
   /** SIGSTOP, or SIGCONT. */
   hang(hanging: boolean): void;
   /** Whether the data directory contains a WAL. A process can keep running on a deleted one. */

@@ -44,6 +44,7 @@ export class SimEtcd implements EtcdProcess {
   #ready = false;
   #defragmenting = false;
   #stopping: (() => void)[] | undefined;
+  isClientPortClosed = false;
   /** Client connections, which break when the process exits. */
   readonly connections = new Set<() => void>();
   readonly #proposals = new Map<string, (outcome: ApplyResult) => void>();
@@ -108,6 +109,10 @@ export class SimEtcd implements EtcdProcess {
       this.#stopping = [resolve];
       this.whenActive(() => this.#shutDownGracefully());
     });
+  }
+
+  closeClientPort(): void {
+    this.isClientPortClosed = true;
   }
 
   hang(hanging: boolean): void {

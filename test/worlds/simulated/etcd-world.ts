@@ -91,7 +91,7 @@ export class EtcdWorld {
   /** The process that listens, or will listen, for clients at that URL. */
   atClientURL(url: string): SimEtcd | undefined {
     for (const process of this.#processes) {
-      if (process.conf.advertiseClientURLs.includes(url)) return process;
+      if (!process.isClientPortClosed && process.conf.advertiseClientURLs.includes(url)) return process;
     }
     return undefined;
   }

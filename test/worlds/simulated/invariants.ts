@@ -14,7 +14,7 @@ import { hasWrittenDecision } from './sim-events.js';
 import type { AgentAction } from './sim-host.js';
 
 export interface InvariantViolation {
-  readonly invariant: `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17 | 18 | 19 | 20 | 21 | 22 | 23 | 24 | 25 | 26}`;
+  readonly invariant: `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17 | 18 | 19 | 20 | 21 | 22 | 23 | 24 | 25 | 26 | 27}`;
   readonly atMs: number;
   readonly what: string;
 }
@@ -32,6 +32,7 @@ interface ClusterTruth {
   readonly members: Map<MemberId, MemberTruth>;
   /** When it last had a quorum. */
   quorumMs: number;
+  lastCommitted?: LogEntry;
 }
 
 /** The maximum age of an agent's observation when its action takes effect. */
@@ -276,11 +277,13 @@ export class SafetyInvariants {
     }
   }
 
-  #follow({ command }: LogEntry, clusterId: ClusterId): void {
+  #follow(entry: LogEntry, clusterId: ClusterId): void {
+    const { command } = entry;
     const cluster = this.#cluster;
     const truth = this.#truths.get(clusterId);
     if (cluster === undefined || truth === undefined) return;
     const { members } = truth;
+    if (entry.index > (truth.lastCommitted?.index ?? 0)) truth.lastCommitted = entry;
     const voters = votersOf(truth).map(({ peerURLs }) => cluster.nodeOf(peerURLs[0]!));
     this.#operations!.onCommitted(clusterId, command, voters);
     if (command.kind === 'add' && command.member.role === 'learner') this.#mayLearn(clusterId);
@@ -486,7 +489,7 @@ export class SafetyInvariants {
 
   /**
    * etcd may start on a rolled-back disk only if no reachable agent has recorded a later position for the member, and
-   * only after waiting for the agents that might have.
+   * only after waiting for the agents that might have. It need not wait if the rollback cannot lose a write.
    */
   #startsBehind(node: string, id: MemberId): void {
     const cluster = this.#cluster;
@@ -508,8 +511,22 @@ export class SafetyInvariants {
       this.#startedBehind.add(node);
       cluster.log.add('behind', `${starts}, and no reachable agent has seen a later index`);
       if (truth !== undefined) this.#noteCarried(disk.clusterId, votersOf(truth));
+    } else if (truth !== undefined && this.#isReplicatedWithout(id, truth)) {
+      this.#startedBehind.add(node);
+      cluster.log.add('behind', `${starts}, and a majority without it has every committed entry`);
     } else
       this.#breach('I4', `${starts}, after waiting only ${Math.round(waitedMs)} ms for unreachable agents`);
+  }
+
+  #isReplicatedWithout(id: MemberId, truth: ClusterTruth): boolean {
+    const { nodes, etcd } = this.#cluster!;
+    const voters = votersOf(truth);
+    const { index = 0, term } = truth.lastCommitted ?? {};
+    const complete = nodes
+      .flatMap((node) => etcd.disk(node) ?? [])
+      .filter(({ memberId }) => memberId !== id && voters.some((voter) => voter.id === memberId))
+      .filter(({ log }) => log[index - 1]?.term === term);
+    return complete.length >= majority(voters.length);
   }
 
   #noteCarried(clusterId: ClusterId, voters: readonly MemberTruth[]): void {

@@ -28,7 +28,7 @@ const healingPins: Readonly<Record<string, Pin>> = {
   noQuorumGuard: { seed: 19, breaks: 'I3' },
   emptyStart: { seed: 5, breaks: 'I4' },
   wipeBeforeRemove: { seed: 1, breaks: 'I5' },
-  lockTrusted: { seed: 106, breaks: 'I3' },
+  lockTrusted: { seed: 60, breaks: 'I3' },
   rolledBackStarted: { seed: 246, breaks: 'I4' },
   topologyAsInitialCluster: { seed: 58, breaks: 'I6' },
 };

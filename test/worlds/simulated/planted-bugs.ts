@@ -2,12 +2,15 @@
  * Planted bugs in healing. Each replaces one part of the agent, to show that the simulation detects it. Most falsify
  * the observed state, because a guard that always sees a healthy cluster is effectively disabled.
  */
+import type { LastQuorum } from '@etcd-agent/protocol';
 import type { AgentCore, HealerDependencies } from './agent-core.js';
 import type { InvariantViolation } from './invariants.js';
 
 type ObservedState = Parameters<HealerDependencies['plan']>[0];
 const none = { kind: 'nothing' } as const;
 const expiredWait = { forMs: 400_000, quorums: [] };
+/** Later than the term of any WAL. */
+export const latestTerm = '1000000';
 
 export type PlantedBug = (core: AgentCore) => Partial<HealerDependencies>;
 
@@ -132,17 +135,27 @@ export const plantedScenarioBugs: Readonly<Record<string, ScenarioBug>> = {
 
   /** Trusts any peer that has recently served with this member, even if the missing host served too. */
   anyQuorumVouches: {
+    plant: withFalseWitnesses(({ localNode, peers }) => ({
+      serving: [localNode.memberId],
+      absent: peers.map(({ node }) => node),
+    })),
+    scenario: 'the only reachable peer was cut off',
+    breaks: 'I4',
+  },
+
+  /** Trusts a barrier although the WAL shows that the member has run since. */
+  laterRunIgnored: {
     plant: withFalseObservation(({ peerWait, ...observed }) => ({
       ...observed,
       peerWait: peerWait && {
         ...peerWait,
-        quorums: peerWait.quorums.map((each) => ({
+        quorums: peerWait.quorums.map(({ barrier, ...each }) => ({
           ...each,
-          absent: observed.peers.map(({ node }) => node),
+          barrier: barrier && { ...barrier, term: latestTerm },
         })),
       },
     })),
-    scenario: 'the only reachable peer was cut off',
+    scenario: 'returned while its witness was cut off',
     breaks: 'I4',
   },
 
@@ -244,4 +257,16 @@ export function withReplacedRule(name: string, replaced: (rules: Rules) => Rules
 
 export function withFalseObservation(lie: (observed: ObservedState) => ObservedState): PlantedBug {
   return (core) => ({ plan: (observed) => core.planHeal(lie(observed)) });
+}
+
+/** Makes every reachable agent report a current quorum. */
+export function withFalseWitnesses(
+  quorumOf: (observed: ObservedState) => Omit<LastQuorum, 'ageMs'>,
+): PlantedBug {
+  return withFalseObservation((observed) => {
+    const quorums = observed.peers
+      .filter(({ kind }) => kind === 'up')
+      .map(({ node }) => ({ ...quorumOf(observed), ageMs: 0, by: node }));
+    return { ...observed, peerWait: observed.peerWait && { ...observed.peerWait, quorums } };
+  });
 }

@@ -1,11 +1,13 @@
 /**
  * I26: If a majority has sound data and a working network, the cluster serves soon after those hosts have booted. The
- * checks may be slow, and the agents may be interrupted or unable to reach each other.
+ * checks may be slow, and the agents may be interrupted or unable to reach each other. Two seeds in three run rounds of
+ * reboots instead; see run-reboots.ts.
  */
 import { SimChance } from './chance.js';
 import { SafetyInvariants } from './invariants.js';
 import { majority } from './majority.js';
-import { type PlantedBug, withFalseObservation } from './planted-bugs.js';
+import { latestTerm, type PlantedBug, withFalseObservation, withFalseWitnesses } from './planted-bugs.js';
+import { runRebootSeed } from './run-reboots.js';
 import { type SimulationResult, verifyAcknowledgedWrites } from './run-seed.js';
 import { randomFaultSchedule } from './schedule.js';
 import { SimCluster, type SimClusterOptions } from './sim-cluster.js';
@@ -34,7 +36,36 @@ const situations: readonly Situation[] = [
   { blocksAgentPorts: true, interrupt: (host) => host.stopAgent(16_000) },
 ];
 
-export const plantedBootBugs: Readonly<Record<string, { plant: PlantedBug; breaks: 'I26'; seed: number }>> = {
+interface BootBug {
+  readonly plant: PlantedBug;
+  readonly breaks: 'I4' | 'I26' | 'I27';
+  readonly seed: number;
+}
+
+export const plantedBootBugs: Readonly<Record<string, BootBug>> = {
+  /** Waits for the next host of a round, although a majority has this member's writes. */
+  barrierIgnored: {
+    breaks: 'I27',
+    seed: 21,
+    plant: withFalseObservation(({ peerWait, ...observed }) => ({
+      ...observed,
+      peerWait: peerWait && { ...peerWait, quorums: peerWait.quorums.map(({ barrier: _, ...each }) => each) },
+    })),
+  },
+  /** Takes any reachable agent for a witness, even if it has not served since this member stopped. */
+  anyPeerIsWitness: {
+    breaks: 'I4',
+    seed: 135,
+    plant: withFalseWitnesses(({ localNode, peers }) => ({
+      serving: [],
+      absent: [localNode.node],
+      barrier: {
+        term: latestTerm,
+        index: '1',
+        voters: [localNode, ...peers].map(({ node }) => ({ node, id: localNode.memberId })),
+      },
+    })),
+  },
   /** Waits for a host that took no part in the last quorum. */
   deadHostAwaited: {
     breaks: 'I26',
@@ -59,10 +90,11 @@ export async function runBootSeed(
   seed: string,
   planted: Pick<SimClusterOptions, 'parts'>,
 ): Promise<SimulationResult> {
+  const number = Number.parseInt(seed.slice(1), 10);
+  if (Math.floor(number / (2 * situations.length)) % 3 !== 0) return runRebootSeed(seed, planted);
   const chance = new SimChance(seed);
   const choose = chance.stream('boots');
   const { rounds: _, ...schedule } = randomFaultSchedule(chance.stream('schedule'));
-  const number = Number.parseInt(seed.slice(1), 10);
   const { lost, blocksAgentPorts = false, interrupt } = situations[number % situations.length]!;
   const checkMs = Math.floor(number / situations.length) % 2 === 0 ? 0 : choose.int(15_000, 40_000);
   const invariants = new SafetyInvariants();

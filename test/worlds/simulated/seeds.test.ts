@@ -31,12 +31,14 @@ const lateReplacements = [991_088_716, 991_089_088];
 const maintenanceSeeds = 15;
 /** One seed for each situation. `npm run sim -- --slowness` runs any number. */
 const slownessSeeds = 6;
+/** A disk is rolled back while a slow leader makes every read time out. */
+const rollbackWithoutReads = 920_012;
 /** One seed for each way to receive a database. `npm run sim -- --damage` runs any number. */
 const damageSeeds = 7;
 /** Two seeds for each situation. `npm run sim -- --forced` runs any number. */
 const forcedSeeds = 14;
-/** Each situation with quick and with slow checks. `npm run sim -- --boots` runs any number. */
-const bootSeeds = 12;
+/** Each situation with quick and with slow checks, and 24 rounds of reboots. `npm run sim -- --boots` runs any number. */
+const bootSeeds = 36;
 const minutes = 60_000;
 
 describe('a cluster under random faults', () => {
@@ -73,14 +75,19 @@ describe('a manual --force-new-cluster', () => {
 });
 
 describe('a majority with sound data', () => {
-  it('serves soon after its boot, also with slow checks', { timeout: 40 * minutes }, async () => {
+  it('serves soon after its boot, also with slow checks and in a round of reboots', {
+    timeout: 40 * minutes,
+  }, async () => {
     await expectNoFailures(seedJobs(1, bootSeeds, undefined, bootSeedPrefix));
   });
 });
 
 describe('a slow leader', () => {
   it('hands over to a faster member, at most every ten minutes', { timeout: 40 * minutes }, async () => {
-    await expectNoFailures(seedJobs(1, slownessSeeds, undefined, slownessSeedPrefix));
+    await expectNoFailures([
+      ...seedJobs(1, slownessSeeds, undefined, slownessSeedPrefix),
+      ...seedJobs(rollbackWithoutReads, 1, undefined, slownessSeedPrefix),
+    ]);
   });
 });
 

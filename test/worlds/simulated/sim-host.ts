@@ -87,6 +87,7 @@ interface RunningAgent {
 /** The restart delay of the agent, which is also the minimum boot time of a host. */
 const agentRestartMs = 1_000;
 const bootMs = 5_000;
+const etcdStopMsMax = 90_000;
 const packagedEtcd = '/usr/bin/etcd';
 const orders: readonly string[] = [
   'etcd.restart',
@@ -339,6 +340,21 @@ export class SimHost {
     this.#agent = undefined;
     this.service.powerCut();
     this.outside.clock.after(forMs, () => this.#boot());
+  }
+
+  /**
+   * Stops the agent and etcd at the same time, as systemd does, and then stays off for `forMs`.
+   * @param clientsMs how long etcd waits for its clients to disconnect
+   */
+  shutDown(forMs: number, clientsMs: number): void {
+    const { clock, chance } = this.outside;
+    this.killAgent(forMs + clientsMs + etcdStopMsMax);
+    this.service.process?.closeClientPort();
+    clock.after(clientsMs, () =>
+      this.service.stop(etcdStopMsMax, () =>
+        clock.after(chance.between(100, 1_000), () => this.powerCut(forMs)),
+      ),
+    );
   }
 
   #boot(): void {

@@ -33,6 +33,21 @@ export function simPeers({
   listening,
   hasLatency,
 }: PeersEnvironment): AgentHost['peers'] {
+  const disconnectListeners = new Set<(node: string) => void>();
+  const connected = new WeakSet<SimProcess>();
+  /** The kernel closes the links of a process that exits, unless the host has lost power. */
+  const connect = (peer: string, other: SimProcess): void => {
+    if (connected.has(other)) return;
+    connected.add(other);
+    other.onExit(() => {
+      if (listening(peer) === 'noPower' || network.blocksAgentPorts || !network.canReach(peer, node)) return;
+      clock.after(network.delayMs(peer, node), () =>
+        process.deliver(() => {
+          for (const listener of disconnectListeners) listener(peer);
+        }),
+      );
+    });
+  };
   const request = <T>(
     peer: { readonly name: string },
     deadlineMs: number,
@@ -57,6 +72,7 @@ export function simPeers({
           reply(() => reject(new Error(`${peer.name}: connection refused`)));
           return;
         }
+        connect(peer.name, other.process);
         other.process.deliver(() => handle(other, (response) => reply(() => resolve(response))));
       });
       const reply = (act: () => void) =>
@@ -78,9 +94,13 @@ export function simPeers({
     logEntry: (peer, _self, index, deadlineMs) =>
       request(peer, deadlineMs, (other, send) => void other.logEntry(index).then(send, () => {})),
     lastQuorum: (peer, _self, deadlineMs) =>
-      request(peer, deadlineMs, ({ healer }, send) => send(healer.lastQuorum())),
+      request(peer, deadlineMs, ({ healer }, send) => void healer.lastQuorum().then(send, () => {})),
     archive: () => Promise.reject(new Error('simulated agents have no log archive')),
     deliveries: () => Promise.reject(new Error('simulated agents have no webhook')),
+    onDisconnect: (listener) => {
+      disconnectListeners.add(listener);
+      return () => disconnectListeners.delete(listener);
+    },
     close: () => undefined,
   };
 }

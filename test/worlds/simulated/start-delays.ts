@@ -1,0 +1,114 @@
+/**
+ * I27: After a boot, etcd starts as soon as its agent has checked the disk, unless the manual lists the schedule as one that
+ * waits. This is derived from the simulation, independently of the agents' own state.
+ */
+import type { SafetyInvariants } from './invariants.js';
+import { majority } from './majority.js';
+import type { SimCluster } from './sim-cluster.js';
+
+const sampleMs = 250;
+/** Two observations that time out, which is also the wait of an agent that reaches only a quorum of members. */
+const decisionMsMax = 6_000;
+const peerWaitMs = 60_000;
+/** How long after etcd has exited the other agents know of it. */
+const noticedMs = { shutdown: 3_000, powerCut: 12_000 };
+/** How long a witness must have served, with the same members. */
+const servedMsMin = 3_000;
+/** Less than five minutes by the time between two polls. */
+const quorumAgeMsMax = 285_000;
+
+interface Absence {
+  readonly noticedMs: number;
+  /** When etcd was first seen to have exited. */
+  sinceMs?: number;
+  /** By witness: when it last served without this member. */
+  readonly witnesses: Map<string, number>;
+}
+
+export class StartDelays {
+  readonly #absences = new Map<string, Absence>();
+  /** By node: since when its agent has been running, and since when it has had no reason to wait. */
+  readonly #agentSinceMs = new Map<string, number>();
+  readonly #dueSinceMs = new Map<string, number>();
+  /** By node: since when it has served with a working agent, under the same leader. */
+  readonly #servingSinceMs = new Map<string, number>();
+  #leader: string | undefined;
+
+  constructor(
+    private readonly cluster: SimCluster,
+    private readonly invariants: SafetyInvariants,
+  ) {}
+
+  watch(): void {
+    this.#observeQuorum();
+    for (const node of this.cluster.nodes) this.#check(node);
+    if (!this.invariants.isOver) this.cluster.clock.after(sampleMs, () => this.watch());
+  }
+
+  noteDeparture(node: string, isClean: boolean): void {
+    for (const { witnesses } of this.#absences.values()) witnesses.delete(node);
+    const delayMs = isClean ? noticedMs.shutdown : noticedMs.powerCut;
+    this.#absences.set(node, { noticedMs: delayMs, witnesses: new Map() });
+  }
+
+  #observeQuorum(): void {
+    const { nodes, etcd, clock } = this.cluster;
+    const { nowMs } = clock;
+    const leader = etcd.leadingNode();
+    const serving = nodes.filter((node) => this.#agentRuns(node) && this.#etcdOf(node)?.ready === true);
+    const hasQuorum =
+      leader !== undefined && serving.includes(leader) && serving.length >= majority(nodes.length);
+    if (!hasQuorum || leader !== this.#leader) this.#servingSinceMs.clear();
+    this.#leader = leader;
+    for (const node of nodes)
+      noteSince(this.#servingSinceMs, node, hasQuorum && serving.includes(node), nowMs);
+    for (const [node, absence] of this.#absences) {
+      if (this.#etcdOf(node) === undefined) absence.sinceMs ??= nowMs;
+      else if (absence.sinceMs !== undefined) this.#absences.delete(node);
+      if (nowMs - (absence.sinceMs ?? nowMs) < absence.noticedMs) continue;
+      for (const [witness, sinceMs] of this.#servingSinceMs)
+        if (nowMs - sinceMs >= servedMsMin) absence.witnesses.set(witness, nowMs);
+    }
+  }
+
+  #check(node: string): void {
+    const { nowMs } = this.cluster.clock;
+    const isPending = this.#agentRuns(node) && this.#etcdOf(node) === undefined;
+    const pendingMs = noteSince(this.#agentSinceMs, node, isPending, nowMs);
+    const isChecked = isPending && pendingMs >= this.cluster.host(node).checkMs;
+    const isDue = isChecked && (pendingMs >= peerWaitMs + decisionMsMax || !this.#mayWait(node));
+    const dueMs = noteSince(this.#dueSinceMs, node, isDue, nowMs);
+    if (dueMs > decisionMsMax)
+      this.invariants.note('I27', `${node} has had no reason to delay its start for ${Math.round(dueMs)} ms`);
+  }
+
+  #mayWait(node: string): boolean {
+    const { nodes, clock } = this.cluster;
+    const missing = nodes.filter((other) => !this.#agentRuns(other));
+    if (missing.length + 1 < majority(nodes.length)) return false;
+    const hasServedWithout = (witness: string, absent: string): boolean => {
+      const servedMs = this.#absences.get(absent)?.witnesses.get(witness);
+      return servedMs !== undefined && clock.nowMs - servedMs < quorumAgeMsMax;
+    };
+    return !nodes.some(
+      (witness) =>
+        hasServedWithout(witness, node) || missing.every((other) => hasServedWithout(witness, other)),
+    );
+  }
+
+  #etcdOf(node: string) {
+    const { process } = this.cluster.host(node).service;
+    return process?.running === true ? process : undefined;
+  }
+
+  #agentRuns(node: string): boolean {
+    return typeof this.cluster.host(node).listening() !== 'string';
+  }
+}
+
+/** Returns how long the condition has been true. */
+function noteSince(times: Map<string, number>, node: string, isTrue: boolean, nowMs: number): number {
+  if (!isTrue) times.delete(node);
+  else if (!times.has(node)) times.set(node, nowMs);
+  return nowMs - (times.get(node) ?? nowMs);
+}
