@@ -35,6 +35,23 @@ beforeAll(async () => {
   return () => world.close();
 });
 
+// This test runs first, because a change of the voters just before the absence would cause a wait.
+test('a returning member does not wait for the next host if the other two served without it', async () => {
+  const [first, second, witness] = world.nodes as [TestNode, TestNode, TestNode];
+  await world.round(async (writer) => {
+    const logLength = witness.agentLog().length;
+    await powerOff(first);
+    await waitFor('the barrier', () => witness.agentLog().includes(`"absent":"${first.name}"`, logLength));
+    await powerOff(second);
+    const mark = latestEventSequence(first);
+    await first.startAgent();
+    await waitFor('quorum', async () => (await world.list([witness])) !== undefined, 90_000);
+    expect(eventLines(first, mark).join('\n')).toContain(`${witness.name} confirms that a majority has all`);
+    await writer.waitForWrites(2);
+    await second.startAgent();
+  });
+});
+
 test('with two of three members wiped, no agent acts; restoring the data of one heals both', async () => {
   const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
   const stash = join(first.dir, 'stash');

@@ -38,8 +38,10 @@ const coveredElsewhere = [
   'no write is lost when all hosts lose power and one boots from a rolled-back disk',
   // Another scenario covers this with returning hosts that are unaware of the last writes.
   'no write is lost when a disk is rolled back and the only up-to-date host boots last',
-  // This depends on delays of minutes, which are shortened to seconds here.
+  // These depend on delays of minutes, which are shortened to seconds here.
   'no write is lost when a disk is rolled back and both peers boot late, the stale one first',
+  'no write is lost when a disk is rolled back after its member returned while its witness was cut off',
+  'no write is lost when a disk is rolled back and its witness could not reach it, but the leader could',
   // It takes the same steps on a host as the scenario in which the up-to-date host boots soon after a stale one.
   'no write is lost when a disk is rolled back and the only reachable peer was cut off from the last quorum',
 ];

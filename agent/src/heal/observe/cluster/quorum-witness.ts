@@ -79,6 +79,9 @@ export class QuorumWitness {
     if (after.raftTerm !== before.raftTerm) return;
     const position = { term: after.raftTerm, index: after.raftIndex };
     this.tracker.addBarrier(spec, { position, members, pid, atMs }, agreed);
+    for (const { node, confirmedMs } of agreed)
+      if (confirmedMs === atMs)
+        this.host.log.info({ absent: node, ...position }, 'a majority has all writes of an absent member');
   }
 
   /** The views in the poll may predate the absence. */
