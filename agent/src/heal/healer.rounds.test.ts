@@ -111,6 +111,14 @@ describe('while the host etcd1 is dead and no call to it returns', () => {
     expect(await nextStep()).toBe('startEtcd');
   });
 
+  it('the first observation after a boot sends no further request to a quorum that may just have been lost', async () => {
+    const reads: number[] = [];
+    node.etcd.beforeRequest = (method, at) =>
+      at === 1 ? never() : method === 'linearizableRead' && reads.push(at);
+    await observe();
+    expect(reads).toEqual([0]);
+  });
+
   it('the first observation after a boot refuses a rolled-back disk', async () => {
     loseQuorum();
     index = '4';

@@ -32,6 +32,7 @@ export class StartDelays {
   readonly #dueSinceMs = new Map<string, number>();
   /** By node: since when it has served with a working agent, under the same leader. */
   readonly #servingSinceMs = new Map<string, number>();
+  readonly #returnedMs = new Map<string, number>();
   #leader: string | undefined;
 
   constructor(
@@ -47,7 +48,9 @@ export class StartDelays {
 
   noteDeparture(node: string, isClean: boolean): void {
     for (const { witnesses } of this.#absences.values()) witnesses.delete(node);
-    const delayMs = isClean ? noticedMs.shutdown : noticedMs.powerCut;
+    // The others have no link to a host that has only just returned, so they notice its shutdown no sooner than a power cut.
+    const upMs = this.cluster.clock.nowMs - (this.#returnedMs.get(node) ?? 0);
+    const delayMs = isClean && upMs > noticedMs.powerCut ? noticedMs.shutdown : noticedMs.powerCut;
     this.#absences.set(node, { noticedMs: delayMs, witnesses: new Map() });
   }
 
@@ -64,7 +67,10 @@ export class StartDelays {
       noteSince(this.#servingSinceMs, node, hasQuorum && serving.includes(node), nowMs);
     for (const [node, absence] of this.#absences) {
       if (this.#etcdOf(node) === undefined) absence.sinceMs ??= nowMs;
-      else if (absence.sinceMs !== undefined) this.#absences.delete(node);
+      else if (absence.sinceMs !== undefined) {
+        this.#absences.delete(node);
+        this.#returnedMs.set(node, nowMs);
+      }
       if (nowMs - (absence.sinceMs ?? nowMs) < absence.noticedMs) continue;
       for (const [witness, sinceMs] of this.#servingSinceMs)
         if (nowMs - sinceMs >= servedMsMin) absence.witnesses.set(witness, nowMs);

@@ -270,7 +270,12 @@ export class Observer {
     ]);
     const quorum = trackQuorum(this.quorum, deriveQuorumProbes(spec, observation), nowMs);
     this.quorum = quorum;
-    const alarms = await this.alarms.read(observation, nowMs);
+    const watchedMs = nowMs - this.startedMs;
+    // A start needs neither the permission nor etcd 3.3's alarm list, and no repair begins this early. If the next host
+    // of a round of reboots has left since the poll, those queries would time out and delay the start.
+    const isBooting =
+      pid === undefined && journal === undefined && !refresh && watchedMs < spec.healing.watchMs;
+    const alarms = await this.alarms.read(observation, nowMs, { skipsPoll: isBooting });
     const cluster = deriveClusterFacts(spec, observation, alarms, quorum.state);
     const localNode = deriveLocalNode(spec, observation, {
       ...storage,
@@ -306,7 +311,7 @@ export class Observer {
     const wallMs = this.host.clock.now().getTime();
     const observed = {
       wallMs,
-      watchedMs: nowMs - this.startedMs,
+      watchedMs,
       policy: spec.healing,
       localNode,
       service,
@@ -320,7 +325,7 @@ export class Observer {
       ...checks,
       files: files.files,
       own,
-      access: await this.access.read(observation, files.credentials, nowMs),
+      access: await this.access.read(isBooting ? [] : observation.endpoints, files.credentials, nowMs),
       cluster,
       peers: derivePeerReachability(
         observation,

@@ -10,7 +10,7 @@ beforeEach(() => {
 
 /** `permitted` is undefined if no member responds. */
 function read(permitted: boolean | undefined, nowMs: number) {
-  return reader.read({ endpoints: [{ permitted }] } as never, { login: { name: 'agent' } } as never, nowMs);
+  return reader.read([{ permitted }] as never, { login: { name: 'agent' } } as never, nowMs);
 }
 
 it('the read permission is cached for 5 s, and for as long as no member responds', async () => {

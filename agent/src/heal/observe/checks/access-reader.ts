@@ -2,7 +2,7 @@
 import { readCertificate } from '@etcd-agent/pki';
 import type { AccessFacts } from '../../plan/observed-state.js';
 import type { Credentials } from '../cluster/etcd-clients.js';
-import { type ClusterObservation, readPermission } from '../cluster/observe-cluster.js';
+import { type EndpointObservation, readPermission } from '../cluster/observe-cluster.js';
 
 /**
  * How long the result of a permission check is cached. Kept short because an operator can change permissions at any
@@ -21,7 +21,7 @@ export class AccessReader {
   private refusal: { readonly atMs: number; readonly why: string } | undefined;
 
   async read(
-    { endpoints }: ClusterObservation,
+    endpoints: readonly EndpointObservation[],
     credentials: Credentials | undefined,
     nowMs: number,
   ): Promise<AccessFacts> {

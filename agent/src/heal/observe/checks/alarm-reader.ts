@@ -12,14 +12,18 @@ const activeMs = 3_000;
 export class AlarmReader {
   private last: { readonly atMs: number; readonly alarms: readonly Alarm[] } | undefined;
 
-  async read({ endpoints }: ClusterObservation, nowMs: number): Promise<readonly Alarm[]> {
+  async read(
+    { endpoints }: ClusterObservation,
+    nowMs: number,
+    { skipsPoll = false } = {},
+  ): Promise<readonly Alarm[]> {
     const isActive = endpoints.some(
       ({ status }) => status?.errors.some((text) => text.includes('alarm:')) === true,
     );
     const statusOmitsAlarms = endpoints.some(
       ({ status }) => status !== undefined && /^3\.[0-3]\./.test(status.version),
     );
-    if (!isActive && !statusOmitsAlarms) {
+    if (!isActive && (skipsPoll || !statusOmitsAlarms)) {
       this.last = undefined;
       return [];
     }

@@ -76,11 +76,8 @@ export class LastQuorumTracker {
     this.noteVoters(spec, own.list);
   }
 
-  /** Whether a new barrier could add to the record. */
-  needsBarrier(nowMs: number): boolean {
-    const absences = this.absentVoters();
-    if (absences.length === 0) return false;
-    return this.barrier === undefined || this.hasUnconfirmedAbsence() || this.hasRecentAbsence(nowMs);
+  hasAbsence(): boolean {
+    return this.absentVoters().length > 0;
   }
 
   hasUnconfirmedAbsence(): boolean {

@@ -3,6 +3,7 @@
  * Queries run concurrently unless the `light` option is set.
  */
 import { type Alarm, type EtcdAdmin, EtcdError, type Member, type MemberStatus } from '@etcd-agent/etcd';
+import { ignoreErrors } from '@etcd-agent/platform';
 import type { MemberSpec, PeerView } from '@etcd-agent/protocol';
 import type { AgentHost, AgentSpecEntry } from '../../../host/agent-host.js';
 import type { StoredIdentity } from '../../../host/state/store.js';
@@ -266,15 +267,7 @@ export async function readPermission(
   const refused = endpoints.find(({ permitted }) => permitted === false);
   const known = refused ?? endpoints.find(({ permitted }) => permitted !== undefined);
   if (known !== undefined) return known.permitted;
-  for (const { admin, list } of endpoints) {
-    if (admin === undefined || list === undefined) continue;
-    try {
-      return (await admin.linearizableRead()).permitted;
-    } catch (error) {
-      if (!(error instanceof EtcdError)) throw error;
-    }
-  }
-  return undefined;
+  return queryServing(endpoints, async (admin) => (await admin.linearizableRead()).permitted);
 }
 
 /**
@@ -282,13 +275,22 @@ export async function readPermission(
  * raft log.
  */
 export async function readAlarms(endpoints: readonly EndpointObservation[]): Promise<readonly Alarm[]> {
-  for (const { admin, list } of endpoints) {
-    if (admin === undefined || list === undefined) continue;
-    try {
-      return await admin.alarms();
-    } catch (error) {
-      if (!(error instanceof EtcdError)) throw error;
-    }
+  return (await queryServing(endpoints, (admin) => admin.alarms())) ?? [];
+}
+
+/**
+ * Queries one member that has just served a read, and all others at once if that fails. The quorum may have been lost since,
+ * and a timeout on each member in turn would delay a start.
+ */
+async function queryServing<T>(
+  endpoints: readonly EndpointObservation[],
+  query: (admin: EtcdAdmin) => Promise<T>,
+): Promise<T | undefined> {
+  const serving = endpoints.flatMap(({ admin, list }) => (list === undefined ? [] : (admin ?? [])));
+  for (const admins of [serving.slice(0, 1), serving.slice(1)]) {
+    const responses = await Promise.all(admins.map((admin) => query(admin).catch(ignoreErrors(EtcdError))));
+    const response = responses.find((each) => each !== undefined);
+    if (response !== undefined) return response;
   }
-  return [];
+  return undefined;
 }

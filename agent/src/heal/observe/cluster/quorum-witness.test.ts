@@ -95,11 +95,16 @@ it('a barrier confirms an absence after one poll, and the record outlasts the qu
   });
 });
 
-it('the barrier is repeated while the member may still be stopping, and not after that', async () => {
+it('the barrier is repeated while the member may still be stopping, and then once per poll', async () => {
   await poll('s-s');
-  for (let second = 0; second < 40; second += 1) await poll('s-s');
-  expect(barriers).toBe(30);
-  expect(await witness.report()).toMatchObject({ ageMs: 0, barrier: { index: '33' } });
+  for (let second = 0; second < 40; second += 1) {
+    await vi.advanceTimersByTimeAsync(1_000);
+    await settle();
+  }
+  expect(barriers).toBe(31);
+  await poll('s-s');
+  await poll('s-s', 5_000);
+  expect(await witness.report()).toMatchObject({ ageMs: 0, barrier: { index: '36' } });
 });
 
 it("the witness does not wait for its next poll until the leader's agent agrees", async () => {

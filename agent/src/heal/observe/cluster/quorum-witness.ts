@@ -49,11 +49,11 @@ export class QuorumWitness {
     this.closing.abort();
   }
 
-  /** After the first seconds of an absence, each poll causes at most one attempt. */
+  /** After the first seconds of an absence, each poll causes one barrier, in case the member has briefly returned. */
   private async run(): Promise<void> {
     const { tracker } = this;
     const { signal } = this.closing;
-    while (!signal.aborted && this.latest?.pid !== undefined && tracker.needsBarrier(this.nowMs)) {
+    while (!signal.aborted && this.latest?.pid !== undefined && tracker.hasAbsence()) {
       await this.commitBarrier(this.latest, this.latest.pid).catch(ignoreErrors(EtcdError));
       if (!tracker.hasRecentAbsence(this.nowMs)) return;
       const delayMs = tracker.hasUnconfirmedAbsence() ? retryMs : repeatMs;

@@ -68,6 +68,13 @@ it.each([
   expect((await run(commit)).kind).toBe(kind);
 });
 
+it('a match ends the comparison, even if another host has just left', async () => {
+  const { logEntry } = node.host.peers;
+  node.host.peers.logEntry = (each, ...rest) =>
+    each.name === 'etcd0' ? new Promise(() => {}) : logEntry(each, ...rest);
+  expect((await run()).kind).toBe('matches');
+});
+
 it('a member that no longer serves reads proves nothing, because it may lag', async () => {
   node.etcd.failOn('linearizableRead', 'deadline');
   expect((await run(4)).kind).toBe('silent');

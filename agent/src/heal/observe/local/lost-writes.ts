@@ -136,7 +136,7 @@ export class LostWritesCheck {
     if (peers.length === 0 || position === undefined) return undefined;
     const sample = await sampleLastWrite(this.host.files, spec.etcd.dataDir, Number(position.index));
     if (sample === undefined) return false;
-    const digests = await this.queryPeers(peers, identity, sample.index);
+    const digests = await this.queryPeers(peers, identity, sample);
     return digests.length === 0 ? undefined : digests.includes(sample.digest);
   }
 
@@ -155,7 +155,7 @@ export class LostWritesCheck {
     if (peers.length === 0) return { kind: 'silent' };
     let hasAllData = true;
     for (const { index, digest, hasData } of samples) {
-      const digests = await this.queryPeers(peers, identity, index);
+      const digests = await this.queryPeers(peers, identity, { index, digest });
       if (digests.length === 0) return { kind: 'silent' };
       const matches = digests.includes(digest);
       if (matches && hasData) return { kind: hasAllData ? 'matches' : 'inconclusive' };
@@ -169,18 +169,26 @@ export class LostWritesCheck {
     return { kind: 'inconclusive' };
   }
 
-  /** Returns the responses. An agent that lacks the entry, or is too old to look it up, responds with null. */
-  private async queryPeers(
+  /**
+   * Returns the responses up to the first match, so that a host that has just left does not delay the start. An agent that
+   * lacks the entry, or is too old to look it up, responds with null.
+   */
+  private queryPeers(
     peers: MemberSpec['agents'],
     identity: StoredIdentity,
-    index: number,
+    { index, digest }: { readonly index: number; readonly digest: string },
   ): Promise<(string | null)[]> {
-    const responses = await Promise.allSettled(
-      peers.map(async (peer) =>
-        ignoreUnknownMethod(this.host.peers.logEntry(peer, identity, index, peerMsMax)),
-      ),
-    );
-    return responses.flatMap((each) => (each.status === 'fulfilled' ? [each.value ?? null] : []));
+    return new Promise((resolve) => {
+      const digests: (string | null)[] = [];
+      const queries = peers.map(async (peer) => {
+        const response = await ignoreUnknownMethod(
+          this.host.peers.logEntry(peer, identity, index, peerMsMax),
+        );
+        digests.push(response ?? null);
+        if (response === digest) resolve(digests);
+      });
+      void Promise.allSettled(queries).then(() => resolve(digests));
+    });
   }
 
   private lost(why: string): LogVerdict {
