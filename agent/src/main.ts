@@ -1,5 +1,6 @@
 /** Entry point of `etcd-agent`. Runs the CLI defined in program.ts and prints all errors. */
 import { journalPrefix } from '@etcd-agent/platform';
+import { flushAndExit, handleImplicitExits } from '@etcd-agent/platform/exit';
 import { ConfigError, formatConfigProblem } from './host/config.js';
 import { workerArguments } from './host/worker-process.js';
 import { program } from './program.js';
@@ -11,9 +12,11 @@ const exit = { ok: 0, failed: 1, usage: 2 } as const;
 process.stderr.on('error', () => {});
 // Assume failure until main() finishes, so that a promise that never settles does not look like success.
 process.exitCode = exit.failed;
+handleImplicitExits();
 // Use then(), because top-level await is not available in the bundle.
 void main().then((code) => {
   process.exitCode = code;
+  return flushAndExit();
 });
 
 async function main(): Promise<number> {
@@ -25,7 +28,7 @@ async function main(): Promise<number> {
     else if (process.argv[2] === workerArguments.load)
       await (await import('./report/load/worker.js')).runLoadWorker();
     else if (process.argv[2] === workerArguments.archive)
-      (await import('./backup/history/archive/worker.js')).runArchiveWorker();
+      await (await import('./backup/history/archive/worker.js')).runArchiveWorker();
     else if (process.argv[2] === workerArguments.history)
       await (await import('./backup/history/worker.js')).runHistoryWorker();
     else if (process.argv[2] === workerArguments.database)

@@ -29,7 +29,7 @@ for (const key of configKeys) program.addOption(new Option(`${flagName(key)} <va
 program
   .command('run')
   .description('run the agent in the foreground; etcd keeps running when the agent exits')
-  .action(async () => (await import('./commands/run.js')).runAgent(sources()));
+  .action(async () => (await import('./commands/run.js')).runDaemon(sources()));
 program
   .command('enrol')
   .description('install a join token created by coordinator token NODE')

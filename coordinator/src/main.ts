@@ -1,4 +1,5 @@
 /** Entry point for `coordinator`. Runs one of the commands registered in cli/ and exits. */
+import { exitNow, flushAndExit, handleImplicitExits } from '@etcd-agent/platform/exit';
 import { config } from 'zod';
 import { failureStepLine } from './base/advice/next-step.js';
 import { rerunAdvice } from './base/advice/retry.js';
@@ -10,7 +11,7 @@ config({ jitless: true });
 // Exit quietly if the reader closes the pipe early, as in `coordinator status | head`.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
-  process.exit();
+  exitNow();
 });
 // Ignore write errors on stderr, so that a closed pipe cannot abort a cluster change halfway through.
 process.stderr.on('error', () => {});
@@ -20,6 +21,7 @@ process.once('beforeExit', () => {
   process.stderr.write(`error: the command exited before completing\n${failureStepLine(rerunAdvice)}\n`);
   process.exitCode = exitCodes.failed;
 });
+handleImplicitExits();
 // Do not use top-level await here. After bundling, the module would deadlock waiting for itself to load.
 void run();
 
@@ -31,8 +33,5 @@ async function run(): Promise<never> {
   }
   // Flush the output and exit explicitly, because a pending gRPC connection attempt cannot be canceled and would keep
   // the process alive. Such an attempt hangs if etcd is listening but not serving, for example when it has no quorum.
-  for (const stream of [process.stdout, process.stderr]) {
-    await new Promise<void>((resolve) => void stream.write('', () => resolve()));
-  }
-  process.exit();
+  return flushAndExit();
 }

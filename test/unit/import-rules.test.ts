@@ -111,8 +111,13 @@ const rules: readonly ImportRule[] = [
     name: 'only the cli layer uses the standard streams, the working directory and signals',
     of: (path) => layerOf(path) > 0 && !isTest(path),
     violation: mentions(
-      /\bprocess\.(std(in|out|err)|cwd|exit|on|once)\b|\bconsole\.|node:(process|readline)/,
+      /\bprocess\.(std(in|out|err)|cwd|exit|on|once)\b|\bconsole\.|node:(process|readline)|platform\/exit/,
     ),
+  },
+  {
+    name: 'a program exits through exit.ts, because process.exit can deadlock',
+    of: (path) => /^(agent|coordinator|packages)\//.test(path) && !isTest(path) && !path.endsWith('/exit.ts'),
+    violation: mentions(/\bprocess\.exit\(/),
   },
   {
     name: 'commands print through the control character filter, except for the raw value of `data get`',
@@ -183,7 +188,7 @@ const rules: readonly ImportRule[] = [
     of: () => true,
     violation: (source) =>
       imports(source, (from) =>
-        /^@etcd-agent\/(?!offsite\/formats$|protocol\/shell-quote$)[^/]+\//.test(from),
+        /^@etcd-agent\/(?!offsite\/formats$|protocol\/shell-quote$|platform\/exit$)[^/]+\//.test(from),
       ) ??
       imports(
         source,

@@ -7,14 +7,12 @@ import * as hosts from '../linux-host.js';
 import { runAgent } from './run.js';
 
 afterEach(() => {
-  vi.useRealTimers();
   vi.unstubAllEnvs();
   vi.restoreAllMocks();
 });
 
 function setUp() {
-  // The daemon's exit timer and signal handlers must not affect the test process.
-  vi.useFakeTimers({ toFake: ['setTimeout'] });
+  // The daemon's signal handlers must not affect the test process.
   const once = vi.spyOn(process, 'once').mockReturnValue(process);
   vi.stubEnv('NOTIFY_SOCKET', undefined);
   const state = { isActive: true, isLocked: true };

@@ -1,4 +1,5 @@
 /** `etcd-agent run` runs the daemon until it receives SIGTERM or SIGINT. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { preloadEtcd3 } from '@etcd-agent/etcd';
 import {
   FileError,
@@ -10,6 +11,7 @@ import {
   systemClock,
   systemdNotify,
 } from '@etcd-agent/platform';
+import { exitNow } from '@etcd-agent/platform/exit';
 import { type Agent, startAgent } from '../agent.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { ConfigError, type ConfigSources, readDaemonConfig } from '../host/config.js';
@@ -18,7 +20,19 @@ import { openLinuxHost } from '../linux-host.js';
 import { type SystemdNotifier, startNotifier } from '../reconciler/watchdog/notify-systemd.js';
 import { version } from '../version.js';
 
-export async function runAgent(sources: ConfigSources): Promise<void> {
+const exitMs = 1_000;
+const exitPollMs = 10;
+
+/** Resolves when the process may exit. */
+export async function runDaemon(sources: ConfigSources): Promise<void> {
+  const signal = await runAgent(sources);
+  setTimeout(() => forceExit(signal), exitMs);
+  // Network requests are not awaited. etcd finishes a defragmentation or a compaction without the agent.
+  while (hasActiveResource(/^(FSReq|CloseReq|ProcessWrap)/)) await sleep(exitPollMs);
+}
+
+/** Returns the signal that stopped the agent. */
+export async function runAgent(sources: ConfigSources): Promise<string> {
   const { config, problems } = readDaemonConfig(sources);
   if (problems.length > 0) throw new ConfigError(problems);
   const host = await openLinuxHost(config).catch((error: unknown) => {
@@ -61,17 +75,17 @@ export async function runAgent(sources: ConfigSources): Promise<void> {
   await Promise.all([notifier?.stop(), agent.close()]);
   // On a full or read-only disk, the lock is released only by the exit.
   await host.lock.release().catch(ignoreErrors(FileError));
-  // A pending defragmentation or compaction request would keep the process alive. etcd finishes it without the agent.
-  setTimeout(() => exit(signal), exitMs).unref();
+  return signal;
 }
 
-const exitMs = 1_000;
+/** Node's shutdown waits for its file threads. A signal ends the process even if one of them is in a hung mount. */
+function forceExit(signal: string): void {
+  if (hasActiveResource(/^(FSReq|CloseReq)/)) process.kill(process.pid, signal);
+  exitNow(0);
+}
 
-/** `process.exit` waits for Node's file threads, so only a signal ends a process that has one in a hung mount. */
-function exit(signal: string): void {
-  const isBlocked = process.getActiveResourcesInfo().some((name) => /^(FSReq|CloseReq)/.test(name));
-  if (isBlocked) process.kill(process.pid, signal);
-  process.exit();
+function hasActiveResource(type: RegExp): boolean {
+  return process.getActiveResourcesInfo().some((name) => type.test(name));
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
  * Runs a job in a child process of the `etcd-agent` program. The job travels as JSON on stdin, so no secret appears in
- * `ps`, and the result returns as JSON on stdout.
+ * `ps`, and the result returns as one line of JSON on stdout.
  */
 import type { ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -8,6 +8,7 @@ import { json } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { setFlagsFromString } from 'node:v8';
 import { type FileOwner, type ProgramResult, runProgram, spawnChild } from '@etcd-agent/platform';
+import { exitNow } from '@etcd-agent/platform/exit';
 import { rpcLimits } from '@etcd-agent/protocol';
 import type * as z from 'zod';
 import { inheritSymlinkGuard, workerEnvironment } from './guard-symlinks.js';
@@ -33,12 +34,21 @@ interface WorkerOptions<Result> {
   readonly onNoResult: (exit: ProgramResult) => Result;
 }
 
-/** Starts a worker and returns its result. Never rejects. */
+/** Starts a worker and returns its result as soon as it is printed, even if the worker fails to exit. Never rejects. */
 export async function runInWorker<Result>(
   worker: keyof typeof workerArguments,
   job: object,
   { resultSchema, timeoutMs, signal, onNoResult }: WorkerOptions<Result>,
 ): Promise<Result> {
+  let printed: { readonly result: Result } | undefined;
+  const parse = (stdout: string) => {
+    try {
+      printed ??= { result: resultSchema.parse(JSON.parse(stdout)) };
+    } catch {
+      // The output is incomplete, or `onNoResult` describes it.
+    }
+    return printed;
+  };
   // The agent's V8 flags are not passed on.
   const exit = await runProgram(
     process.execPath,
@@ -49,13 +59,11 @@ export async function runInWorker<Result>(
       maxBytes: rpcLimits.frameBytesMax,
       timeoutMs,
       signal,
+      isComplete: (stdout) => parse(stdout) !== undefined,
     },
   );
-  try {
-    return resultSchema.parse(JSON.parse(exit.stdout));
-  } catch {
-    return onNoResult(exit);
-  }
+  // After a package downgrade, the worker may be of a release that prints no newline.
+  return (parse(exit.stdout) ?? { result: onNoResult(exit) }).result;
 }
 
 /** The command with which another program can run a worker. */
@@ -79,7 +87,8 @@ export async function serveJob<Job>(execute: (job: Job) => Promise<object>): Pro
   const job = (await json(process.stdin)) as Job & { readonly runAs?: FileOwner };
   if (job.runAs !== undefined) dropPrivileges(job.runAs);
   const result = await execute(job);
-  process.stdout.write(JSON.stringify(result), () => process.exit(0));
+  await new Promise((resolve) => process.stdout.write(`${JSON.stringify(result)}\n`, resolve));
+  exitNow(0);
 }
 
 /** The worker changes its user itself, because that user may be unable to read Node.js or the agent's program. */
@@ -130,14 +139,15 @@ export class ResidentWorker<Request extends object, Result> {
   }
 }
 
-/** The side of a `ResidentWorker`. It exits with the agent. */
-export function serveRequests<Request>(execute: (request: Request) => Promise<object>): void {
+/** The side of a `ResidentWorker`. It exits with the agent, so the promise never settles. */
+export function serveRequests<Request>(execute: (request: Request) => Promise<object>): Promise<never> {
   inheritSymlinkGuard();
-  process.on('disconnect', () => process.exit(0));
+  process.on('disconnect', () => exitNow(0));
   process.on('message', (request) => {
     execute(request as Request).then(
       (result) => process.send!({ result }),
       (error: Error) => process.send!({ error: error.message }),
     );
   });
+  return new Promise(() => {});
 }

@@ -31,9 +31,20 @@ check_database() (
     user=${etcd_user:-root}
     set -- unshare --net setpriv --no-new-privs
     "$@" true 2>/dev/null || set --
-    printf '{"path":"db","runAs":{"uid":%s,"gid":%s}}' "$(id -u "$user")" "$(id -g "$user")" |
-        run_database_check timeout -s KILL "$database_check_seconds" "$@" env -i
+    # Only the program keeps stderr, because the shell would report the kill there.
+    exec 3>&2 2>/dev/null
+    set -- /bin/sh -c 'echo $$ && exec "$@" 2>&3 3>&-' sh "$@" env -i
+    printf '{"path":"db","runAs":{"uid":%s,"gid":%s}}' "$(id -u "$user" 2>&3)" "$(id -g "$user" 2>&3)" |
+        run_database_check timeout -s KILL "$database_check_seconds" "$@" | read_result
 )
+
+# Reads a PID and prints that process's result. A complete line ends the process, so that a hang in its exit cannot delay
+# the start. An older program prints no newline, and its result ends with its exit.
+read_result() {
+    read -r pid || return
+    IFS= read -r line && kill -KILL "$pid"
+    printf '%s\n' "$line"
+}
 
 agent_runs() {
     systemctl show -p ActiveState -p Job etcd-agent.service | grep -qE '^(ActiveState=activ|Job=[1-9])'

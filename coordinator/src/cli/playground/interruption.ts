@@ -3,6 +3,7 @@
  * find and stop every process that was started.
  */
 import { systemClock } from '@etcd-agent/platform';
+import { exitNow } from '@etcd-agent/platform/exit';
 import { exitCodes } from '../../base/failure.js';
 import type { Progress } from '../../base/progress.js';
 
@@ -27,7 +28,7 @@ export function trapInterruptSignals(): Interruption {
   // The listeners must stay, because a library of the spinner kills the process if it finds only its own.
   for (const name of ['SIGINT', 'SIGTERM'] as const)
     process.on(name, () => {
-      if (controller.signal.aborted) process.exit(exitCodes.interrupted);
+      if (controller.signal.aborted) exitNow(exitCodes.interrupted);
       controller.abort();
     });
   return { signal: controller.signal, happened };

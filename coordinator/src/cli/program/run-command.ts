@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { exitNow } from '@etcd-agent/platform/exit';
 import type { Command } from 'commander';
 import { setConvergeFile } from '../../base/advice/apply-commands.js';
 import { rerunToResumeAdvice } from '../../base/advice/retry.js';
@@ -89,7 +90,7 @@ function exitOnSignals(
       if (response.kind !== 'now') return;
       const { outage } = cancellation;
       writeNow(`\n${outage === undefined ? message() : `interrupted; ${outage.describe()}`}\n`);
-      process.exit(exitCodes.interrupted);
+      exitNow(exitCodes.interrupted);
     });
   }
 }

@@ -28,6 +28,11 @@ export interface RunOptions {
   readonly signal?: AbortSignal;
   /** Runs the program in this process's group, so that it is killed with the group. A timeout then spares its children. */
   readonly sharesGroup?: boolean;
+  /**
+   * Receives all of stdout whenever it ends in a newline. If it returns true, the program is killed, and the result has
+   * kind `signalled` and is returned without waiting for the exit. The program's children are spared, as after an exit.
+   */
+  readonly isComplete?: (stdout: string) => boolean;
 }
 
 interface Output {
@@ -46,6 +51,7 @@ export type ProgramResult = Output &
   );
 
 const summaryCharsMax = 500;
+const newline = 0x0a;
 
 /** The default environment for child processes. */
 export const minimalEnvironment: Readonly<Record<string, string>> = {
@@ -72,12 +78,15 @@ export function runProgram(
     // Ignore write errors on stdin, because the program may exit without reading its input.
     child.stdin.on('error', () => {});
     child.stdin.end(input ?? '');
+    // A process outside the group, such as an ssh master, could keep the pipes open indefinitely.
+    const closePipes = () => {
+      child.stdout.destroy();
+      child.stderr.destroy();
+    };
     const abort = () => {
       if (options.sharesGroup) child.kill('SIGKILL');
       else killProcessGroup(child.pid);
-      // Close the pipes, because a process outside the group, such as an ssh master, could keep them open indefinitely.
-      child.stdout.destroy();
-      child.stderr.destroy();
+      closePipes();
     };
     if (signal?.aborted === true) abort();
     signal?.addEventListener('abort', abort, { once: true });
@@ -103,20 +112,28 @@ export function runProgram(
       });
     }
     const output = (): Output => ({ stdout: text(collected.stdout), stderr: text(collected.stderr) });
-    child.on('error', (error: NodeJS.ErrnoException) => {
+    const finish = (result: ProgramResult) => {
       clearTimeout(timer);
       signal?.removeEventListener('abort', abort);
-      resolve({ kind: 'notStarted', code: error.code ?? 'UNKNOWN', message: error.message, ...output() });
+      resolve(result);
+    };
+    child.stdout.on('data', (chunk: Buffer) => {
+      if (verdict !== undefined || chunk.at(-1) !== newline) return;
+      if (!options.isComplete?.(text(collected.stdout))) return;
+      child.kill('SIGKILL');
+      closePipes();
+      finish({ kind: 'signalled', signal: 'SIGKILL', ...output() });
+    });
+    child.on('error', (error: NodeJS.ErrnoException) => {
+      finish({ kind: 'notStarted', code: error.code ?? 'UNKNOWN', message: error.message, ...output() });
     });
     child.on('close', (code, exitSignal) => {
-      clearTimeout(timer);
-      signal?.removeEventListener('abort', abort);
       if (verdict !== undefined) {
-        resolve({ ...verdict, ...output() });
+        finish({ ...verdict, ...output() });
       } else if (exitSignal !== null) {
-        resolve({ kind: 'signalled', signal: exitSignal, ...output() });
+        finish({ kind: 'signalled', signal: exitSignal, ...output() });
       } else {
-        resolve({ kind: 'exited', code: code ?? -1, ...output() });
+        finish({ kind: 'exited', code: code ?? -1, ...output() });
       }
     });
   });

@@ -40,7 +40,7 @@ export interface EtcdUnit {
   readonly bootPermitFile?: string;
   /**
    * The program that systemd runs to check the database before it restarts etcd without the agent. It reads `{"path": …}`
-   * from stdin, and prints its verdict as JSON.
+   * from stdin, and prints its verdict as one line of JSON. It is then killed.
    */
   readonly databaseCheckCommand?: readonly string[];
   /**

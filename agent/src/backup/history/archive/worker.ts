@@ -12,11 +12,11 @@ export const linuxArchiveHost: ArchiveHost = {
   openBucket: async (config, cluster) => (await import('./log-bucket.js')).openLogBucket(config, cluster),
 };
 
-export function runArchiveWorker(): void {
+export function runArchiveWorker(): Promise<never> {
   // The priority is not lowered, because the archive must keep up with a busy member.
   enableOptimizer();
   let archive: WalArchive | undefined;
-  serveRequests(async (round: ArchiveRound) => {
+  return serveRequests(async (round: ArchiveRound) => {
     archive ??= await WalArchive.open(linuxArchiveHost, round);
     return archive.run(round);
   });
