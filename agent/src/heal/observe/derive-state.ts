@@ -14,6 +14,7 @@ import {
 import type { MemberSpec, RaftPositionView } from '@etcd-agent/protocol';
 import { memoizeByText } from '../../host/memoize-by-text.js';
 import type { StoredRaftPosition } from '../../host/state/heal-store.js';
+import { hasEtcdProcess } from '../plan/conditions.js';
 import type {
   ClusterFacts,
   ClusterMember,
@@ -106,7 +107,7 @@ export function deriveLocalEtcd(
   service: ServiceFacts,
 ): LocalEtcdState {
   const local = endpoints.find(({ node }) => node === spec.node);
-  if (service.kind !== 'active' && service.kind !== 'activating') return { kind: 'notAsked' };
+  if (!hasEtcdProcess({ service })) return { kind: 'notAsked' };
   if (local?.status === undefined && local?.permitted === false)
     return { kind: 'refuses', healthy: local.list !== undefined, why: local.why };
   if (local?.status === undefined) return { kind: 'silent', why: local?.why ?? 'not queried' };

@@ -34,8 +34,14 @@ export function activeConditions(observed: ConditionInput): readonly string[] {
   ];
 }
 
+/** Includes the unit's start checks, after which etcd runs without another decision of the agent. */
 export function isEtcdRunning({ service }: Pick<ObservedState, 'service'>): boolean {
   return service.kind === 'active' || service.kind === 'activating';
+}
+
+/** Whether there is a process that could respond. */
+export function hasEtcdProcess({ service }: Pick<ObservedState, 'service'>): boolean {
+  return isEtcdRunning({ service }) && !service.isInStartChecks;
 }
 
 /** Whether etcd is running, but has not served since it started because the cluster has no quorum. */

@@ -144,6 +144,8 @@ export interface ServiceFacts {
   readonly plannedStopAgeMs?: number;
   /** Set if a requested start, unlike an automatic restart, is waiting for this agent. */
   readonly isStartWaiting?: boolean;
+  /** Set while the unit is `activating`, but only runs the commands that precede etcd. */
+  readonly isInStartChecks?: true;
   /** Uptime, if etcd is running. */
   readonly upMs: number;
   /** Time spent in the current state. */

@@ -13,6 +13,8 @@ function detailOf(state: ServiceState): string {
     case 'conditionFailed':
     case 'unknown':
       return state.why;
+    case 'activating':
+      return state.pid === undefined ? 'running its start checks' : '';
     case 'inactive':
       return state.result;
     case 'failed':

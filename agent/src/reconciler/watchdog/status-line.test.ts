@@ -58,6 +58,12 @@ test("shows etcd's state and the healing action that is waiting, with the reason
   expect(line({ own: { kind: 'silent', why: 'no answer' } })).toContain('etcd is active but not responding');
 });
 
+test('does not expect a response while the unit only runs its start checks', () => {
+  expect(line({ own: { kind: 'notAsked' }, service: { kind: 'activating', isInStartChecks: true } })).toBe(
+    'etcd1 of etcd-cluster, generation 3: etcd.service is running its start checks',
+  );
+});
+
 test('does not call a slow member healthy', () => {
   const waiting = [{ rule: 'slowMember', reason: 'etcd1 is slow (disk): a WAL sync takes 302 ms' }];
   expect(line({}, { waiting })).toMatch(/generation 3: slow; .*302 ms$/);

@@ -27,7 +27,7 @@ export interface StatusLineFacts {
 export interface StatusLineInputs {
   readonly spec: Pick<MemberSpec, 'generation'>;
   readonly observed: Pick<HealAssessment['observed'], 'journal' | 'own' | 'pause'> & {
-    readonly service: Pick<HealAssessment['observed']['service'], 'kind'>;
+    readonly service: Pick<HealAssessment['observed']['service'], 'kind' | 'isInStartChecks'>;
   };
   readonly plan: Pick<HealAssessment['plan'], 'decision' | 'waiting'>;
 }
@@ -63,6 +63,7 @@ function condition(
   if ((own.kind === 'answers' || own.kind === 'refuses') && own.healthy) return `${serving}${paused}`;
   if (own.kind === 'answers')
     return `etcd is responding but ${own.leader === 'none' ? 'has no leader' : 'its reads fail'}${paused}`;
+  if (service.isInStartChecks) return `etcd.service is running its start checks${paused}`;
   return service.kind === 'active' || service.kind === 'activating'
     ? `etcd is ${service.kind} but not responding${paused}`
     : `etcd is ${service.kind}${paused}`;

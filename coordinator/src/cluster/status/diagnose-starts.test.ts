@@ -42,6 +42,18 @@ test.each([{}, paused, watch])('a wait shows its reason, and how to skip it at w
   });
 });
 
+test.each([{}, paused, watch])(
+  "the unit's slow checks need no action, even without healing (%#)",
+  (healing) => {
+    const waits = [waitOf('startEtcd', { check: 'unit' })];
+    const { problems } = diagnosisOf({ n0: { etcd: 'silent', waits, healing } });
+    expect(problems.find(({ id }) => id === 'etcdStopped')).toMatchObject({
+      detail: 'reason for startEtcd',
+      action: { kind: 'none', text: expect.stringContaining('systemd starts etcd after these checks') },
+    });
+  },
+);
+
 test('a slow WAL check shows how to skip it at what risk', () => {
   const waits = [waitOf('startEtcd', { check: 'wal', override: 'OVERRIDE' })];
   const { problems } = diagnosisOf({ n0: { etcd: 'silent', waits } });

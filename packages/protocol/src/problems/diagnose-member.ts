@@ -174,7 +174,8 @@ function detailOf(findings: readonly MemberFinding[]): string {
 
 function reasonOf({ id, member, wait }: MemberFinding): string {
   // These reasons announce a restart, which does not happen if healing is off.
-  const announcesRestart = id === 'etcdHung' || (id === 'etcdStopped' && wait.cause !== 'askingOthers');
+  const isStartPending = wait.cause === 'askingOthers' || wait.evidence?.check === 'unit';
+  const announcesRestart = id === 'etcdHung' || (id === 'etcdStopped' && !isStartPending);
   if (member.healing !== 'on' && announcesRestart) return '';
   return problemCatalog[id].isBrief ? wait.reason.replace(/; .*/s, '') : wait.reason;
 }

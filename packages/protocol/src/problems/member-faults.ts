@@ -237,6 +237,8 @@ function start(context: ActionContext): Actions {
       waitAction('the agent starts etcd once the other agents respond, or when its wait ends'),
       ...skipWait(context, 'which can lose acknowledged writes if this disk was restored from a copy'),
     ];
+  if (blocker === undefined && context.evidence.check === 'unit')
+    return [waitAction('systemd starts etcd after these checks, normally within a minute')];
   if (blocker === undefined && context.evidence.check === 'wal')
     return [
       waitAction('the agent starts etcd once it has read the WAL, which etcd must read too'),

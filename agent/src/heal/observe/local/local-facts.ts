@@ -134,6 +134,7 @@ export function serviceFacts(
     ...(state.kind === 'inactive' &&
       state.plannedAt && { plannedStopAgeMs: measured.wallMs - state.plannedAt.getTime() }),
     ...(state.kind === 'conditionFailed' && state.isRequested && { isStartWaiting: true }),
+    ...(state.kind === 'activating' && state.pid === undefined && { isInStartChecks: true }),
     upMs: Math.max(measured.forMs, startedAt === undefined ? 0 : measured.wallMs - startedAt),
     forMs: measured.forMs,
     failedStarts: measured.failedStarts,

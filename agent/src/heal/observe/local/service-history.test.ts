@@ -1,8 +1,11 @@
 import type { ServiceExit } from '@etcd-agent/platform';
 import { expect, it } from 'vitest';
 import { FakeNode } from '../../../member/testing/fake-node.js';
+import { activeConditions } from '../../plan/conditions.js';
+import { planHeal } from '../../plan/plan-heal.js';
 import { etcdCrashesRule } from '../../plan/repair/local-member-rules.js';
 import { observed, testMemberId } from '../../plan/testdata/observed-states.js';
+import { deriveLocalEtcd } from '../derive-state.js';
 import { recentCrashMs, ServiceHistory } from './service-history.js';
 
 it("a new process or member inherits neither its predecessor's uptime nor its responses", async () => {
@@ -119,4 +122,23 @@ it('an OOM kill is current until etcd serves or exits otherwise, and is reported
   expectFlags(true, true);
   node.nowMs += recentCrashMs;
   expectFlags(undefined, undefined);
+});
+
+it("the unit's start checks are reported as such if they are slow, and never as a hung etcd", async () => {
+  const { host, spec } = new FakeNode();
+  const history = new ServiceHistory(host);
+  const planAt = async (atMs: number) => {
+    const service = await history.observe({ kind: 'activating' }, spec, atMs);
+    const own = deriveLocalEtcd(spec, { light: false, endpoints: [], peers: [] }, service);
+    const state = observed({ service, own });
+    const durations = Object.fromEntries(activeConditions(state).map((name) => [name, atMs]));
+    return planHeal({ ...state, durations });
+  };
+  expect(await planAt(0)).toMatchObject({ decision: undefined, waiting: [] });
+  expect(await planAt(1_000)).toMatchObject({ decision: undefined, waiting: [] });
+  const reason = 'etcd has not started yet: its unit has been checking the database and the WAL for 64 s';
+  expect(await planAt(64_000)).toMatchObject({
+    decision: undefined,
+    waiting: [{ rule: 'startEtcd', reason, evidence: { check: 'unit' } }],
+  });
 });

@@ -10,6 +10,8 @@ import { findSilentPeers, unreachablePeersSuffix } from './silent-peers.js';
 import { stopDelay } from './stop-delay.js';
 
 const backoffMsMax = 60_000;
+/** Every start runs the unit's checks, so only slow ones are reported. */
+const slowChecksMsMin = 2_000;
 
 /** The causes that select the advice for a refused start. Earlier rules report the other hazards. */
 const refusalCauses: Partial<Record<Hazard, WaitCause>> = {
@@ -31,6 +33,12 @@ export function startEtcdRule(observed: ObservedState): HealOutcome {
       ? reportOutcome('startEtcd/dataDirUnseen', reason)
       : blockOutcome('startEtcd/dataDirUnseen', reason);
   }
+  if (service.isInStartChecks && service.forMs >= slowChecksMsMin)
+    return reportOutcome(
+      'startEtcd',
+      `etcd has not started yet: its unit has been checking the database and the WAL for ${formatDuration(service.forMs)}`,
+      { check: 'unit' },
+    );
   // Start etcd even if the WAL header is unreadable. If etcd then exits, its error shows whether a repair is needed.
   const damaged = data.wal.kind === 'unreadable' && data.startedHere;
   if (!isStopped(observed) || (data.wal.kind !== 'present' && !damaged)) return noAction;

@@ -87,6 +87,10 @@ it.each<[string, Partial<ObservedState>]>([
   ['DNS fails', { localNode: { ...healthy.localNode, dnsProblem: 'timeout' } }],
   ['two other members have no quorum', { cluster: noQuorum, peers: [unhealthy(0), unhealthy(1)] }],
   ['the only other agent is unreachable', { cluster: noQuorum, peers: [unreachablePeer(0)] }],
+  [
+    'the unit still runs its start checks',
+    { service: { ...healthy.service, kind: 'activating', isInStartChecks: true } },
+  ],
   ['the only other member is starting', { cluster: noQuorum, peers: [peer(0, { etcd: 'starting' })] }],
 ])('failed writes do not count against the configuration if %s', (_, change) => {
   expect(canServe(observed(change))).toBe(false);

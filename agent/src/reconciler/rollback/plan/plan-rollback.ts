@@ -2,7 +2,7 @@
 import { isOlderMinor, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { WaitCause } from '@etcd-agent/protocol';
 import { dbLoadMsPerByte, formatDuration } from '@etcd-agent/protocol';
-import { isEtcdRunning } from '../../../heal/plan/conditions.js';
+import { hasEtcdProcess } from '../../../heal/plan/conditions.js';
 import type { ObservedState } from '../../../heal/plan/observed-state.js';
 import { crashCause } from '../../../heal/plan/repair/crash-causes.js';
 
@@ -58,7 +58,7 @@ export function planRollback(facts: ConfigTrialFacts): string | undefined {
  */
 export function canServe(observed: ObservedState): boolean {
   const { cluster, peers, localNode, data, journal } = observed;
-  if (!isEtcdRunning(observed) || data.busy !== '' || journal !== undefined || !localNode.certificate.usable)
+  if (!hasEtcdProcess(observed) || data.busy !== '' || journal !== undefined || !localNode.certificate.usable)
     return false;
   if (localNode.dnsProblem !== undefined) return false;
   const others = peers.filter(({ node }) => !localNode.removed.includes(node));

@@ -38,6 +38,11 @@ test('a suspended etcd is recorded as unresponsive, unlike one that responds or 
   expect(recorded(observed(stoppedState()), polls, { timedOut: false })).toMatchObject({ cause: 'unknown' });
 });
 
+test("the unit's start checks are not recorded as an unresponsive etcd", () => {
+  const checking = observed(stoppedState({ kind: 'activating', isInStartChecks: true }));
+  expect(recorded(checking, polls, { timedOut: false })).toMatchObject({ cause: 'unknown' });
+});
+
 test('a host whose address has changed records that, whether or not its etcd responds locally', () => {
   expect(recorded(readdressed, polls)).toMatchObject({ cause: 'wrongAddress' });
   expect(recorded(readdressed, polls, { status })).toMatchObject({ cause: 'wrongAddress' });

@@ -4,7 +4,7 @@ import type {
   ClusterObservation,
   EndpointObservation,
 } from '../../../heal/observe/cluster/observe-cluster.js';
-import { isEtcdRunning } from '../../../heal/plan/conditions.js';
+import { hasEtcdProcess } from '../../../heal/plan/conditions.js';
 import type { ObservedState } from '../../../heal/plan/observed-state.js';
 import type { NamedCause } from './outage-cause.js';
 
@@ -92,7 +92,7 @@ function signOf(
     typeof cpuPressure === 'number' && typeof ioPressure === 'number'
       ? [`CPU pressure ${Math.round(cpuPressure)}%, I/O pressure ${Math.round(ioPressure)}%`]
       : [];
-  if (own.status === undefined && isEtcdRunning({ service }))
+  if (own.status === undefined && hasEtcdProcess({ service }))
     return { cause: 'unresponsive', detail: pressure.join() };
   const symptom = own.status === undefined ? 'etcd did not respond' : 'reads failed';
   return { cause: 'unknown', detail: [symptom, ...pressure].join('; ') };
