@@ -139,7 +139,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/new-disk.test.ts': 260,
   'test/hosts/node-status.test.ts': 130,
   'test/hosts/ordinary-year.test.ts': 900,
-  'test/hosts/outages.test.ts': 400,
+  'test/hosts/outages.test.ts': 600,
   'test/hosts/packages.test.ts': 200,
   'test/hosts/patroni-operations.test.ts': 900,
   'test/hosts/patroni-restore-failsafe.test.ts': 300,

@@ -12,11 +12,12 @@ import { installEtcdctl } from './lab/etcd-packages.js';
 import { agentFromPackage, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { type HealEvent, initCoordinator, waitForHealthyCluster } from './lab/operator.js';
+import { eventsSince, type HealEvent, initCoordinator, waitForHealthyCluster } from './lab/operator.js';
 import { runDir } from './lab/paths.js';
 import { startPatroni, waitForLockRenewal } from './lab/patroni.js';
 
 const disks = new Map<LabHost, LoopDisk>();
+const unitScript = '/etc/systemd/system/etcd.service.d/etcd-agent.sh';
 const patiently = { timeout: 90_000, interval: 3_000 };
 
 await hostSuite(
@@ -123,6 +124,51 @@ function defineTests(lab: Lab): void {
       'reboot',
     ]);
     expect(unseenOutages(lab, world.application, await listedOutages(lab, 0))).toEqual([]);
+  });
+
+  test("after a power cut from which two hosts return, the outage names the agents' wait for the third", async () => {
+    const [, etcd1, etcd2] = lab.hosts as [LabHost, LabHost, LabHost];
+    await sleep(12_000);
+    const startedMs = Date.now();
+    await lab.onAll((host) => host.powerCut());
+    await Promise.all([etcd0.boot(), etcd1.boot()]);
+    const wait = { kind: 'peers', detail: 'etcd2', ms: expect.toSatisfy((ms: number) => ms > 45_000) };
+    const row = {
+      scope: 'cluster',
+      cause: 'reboot',
+      delays: expect.arrayContaining([expect.objectContaining(wait)]),
+    };
+    await world.application.waitForWrite(etcd0);
+    await expectListed(startedMs, row);
+    await etcd2.boot();
+    await waitForHealthyCluster(lab);
+    await expectListed(startedMs, row);
+    expect((await note('recentOutage'))?.consequence).toMatch(
+      /etcd-agent spent \d+ s on .* waiting for etcd2/,
+    );
+  });
+
+  test("a slow check in the unit's script is named during and after the restart, and is no hung etcd", async () => {
+    const host = await world.follower();
+    await sleep(12_000);
+    const startedMs = Date.now();
+    // The script kills the check after 65 s, which is longer than an etcd may stay unresponsive.
+    await host.sh(
+      `sed -i.saved 's|^run_database_check() .*|run_database_check() { sleep 65; }|' ${unitScript}`,
+    );
+    await host.must('systemctl', 'restart', '--no-block', 'etcd');
+    await expect
+      .poll(async () => (await lab.coordinator(['status'])).stdout, patiently)
+      .toContain('etcd has not started yet: its unit has been checking the database');
+    await world.application.waitForWrite(host);
+    await host.must('mv', `${unitScript}.saved`, unitScript);
+    const checks = { kind: 'checks', nodes: [host.name], ms: expect.toSatisfy((ms: number) => ms > 60_000) };
+    await expectListed(startedMs, {
+      scope: 'member',
+      cause: 'stopped',
+      delays: [expect.objectContaining(checks)],
+    });
+    expect(eventsSince(lab, startedMs).filter(({ rule }) => rule === 'unhang')).toEqual([]);
   });
 
   test('a leader that was cut off the network is named as the cause', async () => {

@@ -105,6 +105,7 @@ function outage(
     members,
     origins: members,
     detail: '',
+    delays: [],
   };
 }
 

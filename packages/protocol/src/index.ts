@@ -234,7 +234,11 @@ export {
   type RejectedClient,
   rejectedClientsMax,
   rejectionsPeriodMs,
+  type StartDelay,
   shiftOutage,
+  startDelayDetailMax,
+  startDelayKinds,
+  startDelaysMax,
 } from './schemas/member/outages.js';
 export {
   hexIdSchema,

@@ -146,6 +146,8 @@ export interface ServiceFacts {
   readonly isStartWaiting?: boolean;
   /** Set while the unit is `activating`, but only runs the commands that precede etcd. */
   readonly isInStartChecks?: true;
+  /** The time since systemd began the pending or last start, including the unit's checks. */
+  readonly startRequestAgeMs?: number;
   /** Uptime, if etcd is running. */
   readonly upMs: number;
   /** Time spent in the current state. */

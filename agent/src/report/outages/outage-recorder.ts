@@ -20,10 +20,12 @@ import type { ObservedState } from '../../heal/plan/observed-state.js';
 import type { HealStep } from '../../heal/plan/step.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { StateFile } from '../../host/state/state-file.js';
+import { evidenceOfReport, reportOfEvidence } from './plan/outage-evidence.js';
 import { ownSample, type Probe, peerProbes } from './plan/outage-sample.js';
 import { type Interval, OwnOutages } from './plan/own-outages.js';
 import { PeerOutages } from './plan/peer-outages.js';
 import { type Boot, type OutageMemory, resumeOutage } from './plan/resume-outage.js';
+import { StartDelays } from './plan/start-delays.js';
 import { StallSampler, stallSampleMs } from './stall-sampler.js';
 
 /** The agent's first requests can time out while it loads its client and connects. */
@@ -44,6 +46,7 @@ export class OutageRecorder {
   private readonly stalls = new StallSampler();
   private own: OwnOutages | undefined;
   private peers = new PeerOutages([]);
+  private delays = new StartDelays();
   private voters = 1;
   private work: { readonly what: string; readonly untilMs: number } | undefined;
   private leadership:
@@ -85,6 +88,7 @@ export class OutageRecorder {
   forget(node: string): void {
     this.own = new OwnOutages(node, undefined);
     this.peers = new PeerOutages([]);
+    this.delays = new StartDelays();
     this.leadership = undefined;
     this.save();
   }
@@ -95,7 +99,7 @@ export class OutageRecorder {
     const ended = this.healer.events
       .read(0, Number.POSITIVE_INFINITY)
       .events.filter(({ rule, at }) => rule === outageReportRule && Date.parse(at) >= sinceMs)
-      .flatMap(({ evidence }) => outageReportSchema.safeParse(evidence).data ?? []);
+      .flatMap(({ evidence }) => reportOfEvidence(evidence) ?? []);
     return [...ended, ...this.openReports()].slice(-outageReportsMax);
   }
 
@@ -114,13 +118,16 @@ export class OutageRecorder {
       if (isWarmingUp) return;
       this.voters = probes.length + 1;
       this.own = this.resume(observed, sample);
+      this.delays = new StartDelays(this.own.current()?.delays);
     }
+    this.delays.add(observed, plan, this.healer.nowMs);
     const blocking = this.blockingWork(observed);
     const work = this.workSince(this.own.servedMs ?? sample.fromMs) ?? blocking;
     const exits = this.healer.serviceExits.map((exit) => ({ ...exit, atMs: exit.atMs - this.wallOffsetMs }));
     this.record(
       this.own.add(sample, { pid: this.healer.servingPid, exits, work, isBlocking: blocking !== undefined }),
     );
+    if (sample.result === 'served' && this.own.current() === undefined) this.delays.clear();
     for (const ended of this.peers.add(probes, sample)) this.record(ended);
     this.trackLeader(endpoint, sample, observed);
     // An outage keeps the size that the cluster had when it began, although a repair removes the member.
@@ -197,7 +204,12 @@ export class OutageRecorder {
 
   private record(interval: Interval | undefined): void {
     if (interval !== undefined)
-      void this.healer.events.record('done', outageReportRule, messageOf(interval), this.reportOf(interval));
+      void this.healer.events.record(
+        'done',
+        outageReportRule,
+        messageOf(interval),
+        evidenceOfReport(this.reportOf(interval)),
+      );
   }
 
   private openReports(): OutageReport[] {
@@ -205,7 +217,9 @@ export class OutageRecorder {
   }
 
   private reportOf(interval: Interval): OutageReport {
-    return { ...shiftOutage(interval, this.wallOffsetMs), voters: this.voters };
+    const delays = interval.basis === 'own' ? this.delays.since(interval.servedMs) : [];
+    const report = { ...interval, voters: this.voters, ...(delays.length > 0 && { delays }) };
+    return shiftOutage(report, this.wallOffsetMs);
   }
 
   /** Writes only if an outage has begun, ended or been explained. The polls never wait for the write. */

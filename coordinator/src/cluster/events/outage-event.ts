@@ -5,7 +5,7 @@ import type { NodeEvent } from './read-events.js';
 
 /** The row belongs to no agent's log, so its sequence number is 0. */
 export function outageEvent(outage: Outage, node = outage.origins[0] ?? ''): NodeEvent {
-  const { startedAt, text, ...fields } = outageRow(outage);
+  const { startedAt, text, delays: _, ...fields } = outageRow(outage);
   const evidence = Object.entries(fields).flatMap(([key, value]) =>
     value === null ? [] : [[key, typeof value === 'object' ? value.join() : value]],
   );

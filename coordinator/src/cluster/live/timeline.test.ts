@@ -87,6 +87,7 @@ test('an outage is listed among the events at the time when it began', async () 
     origins: ['n1'],
     cause: 'disk',
     detail: '',
+    delays: [],
   } as const;
   expect(timeline.entries(false, [outage])).toMatchObject([
     { text: '30' },

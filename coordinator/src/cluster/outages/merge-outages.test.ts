@@ -1,4 +1,4 @@
-import type { OutageCause, OutageReport } from '@etcd-agent/protocol';
+import { type OutageCause, type OutageReport, type StartDelay, shiftOutage } from '@etcd-agent/protocol';
 import { describe, expect, test } from 'vitest';
 import { problemsAffecting } from '../../cli/output/explain.js';
 import { outageEvent } from '../events/outage-event.js';
@@ -52,6 +52,8 @@ test('the same stall on all members is one row for the cluster, within the tight
       cause: 'disk',
       causeNodes: ['n0', 'n1'],
       leader: null,
+      delayMs: 0,
+      delays: [],
       text: 'the cluster did not serve for 14 to 18 s. The disk stalled on n0, n1',
     },
   ]);
@@ -255,5 +257,92 @@ describe('the note in status', () => {
     const diagnosis = withOutages({ n0: [down('n0', 'exit', 100, 160)] });
     expect(problemsAffecting('n0', diagnosis)).toMatchObject([{ id: 'recentOutage' }]);
     expect(problemsAffecting('n1', diagnosis)).toEqual([]);
+  });
+});
+
+describe("etcd-agent's own share", () => {
+  const delay = (kind: StartDelay['kind'], from: number, until: number, detail = ''): StartDelay => ({
+    kind,
+    detail,
+    fromMs: from * 1_000,
+    untilMs: until * 1_000,
+  });
+  const rebooted = (member: string, from: number, until: number, ...delays: StartDelay[]) => [
+    down(member, 'reboot', from, until, { delays }),
+  ];
+  const clusterShares = (reports: Record<string, OutageReport[]>) =>
+    rowsOf(reports).find(({ scope }) => scope === 'cluster')?.delays;
+
+  test('counts the concurrent waits of two hosts once, and omits their brief checks', () => {
+    const delays = [delay('agent', 103, 105), delay('peers', 105, 165, 'n2'), delay('checks', 165, 166)];
+    const reports = { n0: rebooted('n0', 100, 167, ...delays), n1: rebooted('n1', 100, 167, ...delays) };
+    expect(rowsOf(reports)).toMatchObject([
+      {
+        cause: 'reboot',
+        delayMs: 60_000,
+        delays: [{ kind: 'peers', ms: 60_000, nodes: ['n0', 'n1'], detail: 'n2' }],
+        text: 'the cluster did not serve for 67 to 73 s. n0, n1 rebooted or lost power. Of that time, etcd-agent spent 60 s on n0, n1 waiting for n2',
+      },
+    ]);
+  });
+
+  test('does not name a host that was awaited only for a moment', () => {
+    const n0 = rebooted('n0', 100, 167, delay('peers', 105, 165, 'n2'));
+    const n1 = rebooted('n1', 100, 167, delay('peers', 105, 106, 'n0, n2'), delay('peers', 106, 165, 'n2'));
+    expect(clusterShares({ n0, n1 })).toMatchObject([{ ms: 60_000, detail: 'n2' }]);
+  });
+
+  test('includes a wait for the next rebooted host, while the third member runs without a quorum', () => {
+    expect(
+      clusterShares({
+        n0: rebooted('n0', 90, 161, delay('peers', 98, 160, 'n1')),
+        n1: rebooted('n1', 100, 161, delay('checks', 159, 160)),
+        n2: [down('n2', 'unknown', 101, 161)],
+      }),
+    ).toEqual([{ kind: 'peers', ms: 62_000, nodes: ['n0'], detail: 'n1' }]);
+  });
+
+  test('excludes a wait during which too few hosts were up for a quorum', () => {
+    const n0 = rebooted('n0', 100, 361, delay('peers', 110, 170, 'n1, n2'));
+    expect(clusterShares({ n0, n1: rebooted('n1', 100, 361, delay('peers', 300, 360, 'n2')) })).toEqual([
+      { kind: 'peers', ms: 60_000, nodes: ['n1'], detail: 'n2' },
+    ]);
+    expect(clusterShares({ n0, n1: rebooted('n1', 100, 361, delay('checks', 359, 360)) })).toEqual([]);
+  });
+
+  test('excludes the delay of a member that the quorum did not need', () => {
+    expect(
+      clusterShares({
+        n0: [down('n0', 'peerTraffic', 100, 160)],
+        n1: [down('n1', 'peerTraffic', 100, 160)],
+        n2: rebooted('n2', 100, 160, delay('checks', 110, 150)),
+      }),
+    ).toEqual([]);
+  });
+
+  test('is listed for one member, longest first, and its sum is in the event', () => {
+    const delays = [delay('agent', 100, 112), delay('checks', 112, 177)];
+    const [outage] = mergeOutages([{ node: 'n1', outages: [down('n1', 'stopped', 100, 178, { delays })] }]);
+    expect(outageEvent(outage!)).toMatchObject({
+      message: expect.stringMatching(
+        /on n1. Of that time, etcd-agent spent 65 s on n1 checking the database and the WAL, and 12 s on n1 starting up$/,
+      ),
+      evidence: { cause: 'stopped', delayMs: 77_000 },
+    });
+  });
+
+  test.each([
+    [2, 3, 0],
+    [3, 12, 3_000],
+    [9, 60, 0],
+    [10, 600, 10_000],
+  ])('of %i s in an outage of %i s is listed as %i ms', (seconds, length, delayMs) => {
+    const n0 = rebooted('n0', 100, 100 + length, delay('checks', 100, 100 + seconds));
+    expect(rowsOf({ n0 })).toMatchObject([{ delayMs }]);
+  });
+
+  test("survives the conversion from the agent's clock", () => {
+    const n0 = rebooted('n0', 100, 165, delay('checks', 104, 164)).map((each) => shiftOutage(each, 500_000));
+    expect(rowsOf({ n0 })).toMatchObject([{ delayMs: 60_000 }]);
   });
 });

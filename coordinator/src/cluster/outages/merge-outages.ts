@@ -6,6 +6,7 @@ import {
   outageCauses,
   outageMsMin,
 } from '@etcd-agent/protocol';
+import { clusterDelayShares, type DelayShare, memberDelayShares } from './delay-shares.js';
 import {
   criticalCount,
   endOf,
@@ -22,6 +23,8 @@ export interface Outage extends OutageBounds, Attribution {
   readonly members: readonly string[];
   /** The winner of the last election during the outage. */
   readonly leader?: string | undefined;
+  /** The time that etcd-agent added by delaying a start. */
+  readonly delays: readonly DelayShare[];
 }
 
 export interface AgentOutages {
@@ -76,6 +79,7 @@ function rowOf(scope: Outage['scope'], report: Report): Outage {
     cause,
     detail,
     leader,
+    delays: memberDelayShares(report),
   };
 }
 
@@ -120,6 +124,7 @@ function clusterOutage(members: readonly Report[], downMs: number, stillDownMs: 
     origins: namesIn(origins),
     cause,
     detail: origins[0]?.detail ?? '',
+    delays: clusterDelayShares(bounds, affected),
   };
 }
 

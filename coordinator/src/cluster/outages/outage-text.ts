@@ -1,6 +1,7 @@
 /** The words and the JSON fields of an outage. See docs/guides/outages.md. */
 
 import { type OutageCause, outageLengthText } from '@etcd-agent/protocol';
+import type { DelayShare } from './delay-shares.js';
 import type { Outage } from './merge-outages.js';
 
 /** Part of the JSON of `status`, `explain` and the page. */
@@ -14,6 +15,9 @@ export interface OutageRow {
   readonly cause: OutageCause;
   readonly causeNodes: readonly string[];
   readonly leader: string | null;
+  /** The sum of `delays`. */
+  readonly delayMs: number;
+  readonly delays: readonly DelayShare[];
   readonly text: string;
 }
 
@@ -35,6 +39,14 @@ const causeTexts: Readonly<Record<OutageCause, (nodes: string) => string>> = {
   unknown: () => 'The cause is unknown',
 };
 
+const delayTexts: Readonly<Record<DelayShare['kind'], (nodes: string, detail: string) => string>> = {
+  peers: (nodes, detail) => `on ${nodes} waiting for ${detail || 'the other agents'}`,
+  checks: (nodes) => `on ${nodes} checking the database and the WAL`,
+  agent: (nodes) => `on ${nodes} starting up`,
+  backoff: (nodes) => `on ${nodes} backing off after a failed start`,
+  refusal: (nodes, detail) => `on ${nodes} refusing to start etcd (${detail})`,
+};
+
 export function outageEffectText(outage: Outage): string {
   const { scope, members, leader, backMs } = outage;
   const subject = scope === 'cluster' ? 'the cluster' : members.join(', ');
@@ -45,9 +57,17 @@ export function outageEffectText(outage: Outage): string {
   return `${subject} ${backMs === undefined ? 'has not served' : 'did not serve'} for ${outageLengthText(outage)}`;
 }
 
-export function outageCauseText({ scope, cause, origins, detail, leader }: Outage): string {
+export function outageCauseText({ scope, cause, origins, detail, leader, delays }: Outage): string {
   const election = leader === undefined || scope === 'election' ? '' : `; ${leader} was elected leader`;
-  return `${causeTexts[cause](origins.join(', '))}${detail && ` (${detail})`}${election}`;
+  return `${causeTexts[cause](origins.join(', '))}${detail && ` (${detail})`}${election}${delayText(delays)}`;
+}
+
+function delayText(delays: readonly DelayShare[]): string {
+  const shares = delays.map(({ kind, ms, nodes, detail }) => {
+    const length = ms >= 600_000 ? `${Math.floor(ms / 60_000)} min` : `${Math.floor(ms / 1_000)} s`;
+    return `${length} ${delayTexts[kind](nodes.join(', '), detail)}`;
+  });
+  return shares.length === 0 ? '' : `. Of that time, etcd-agent spent ${shares.join(', and ')}`;
 }
 
 /** In a form that `journalctl --since` accepts. */
@@ -67,6 +87,8 @@ export function outageRow(outage: Outage): OutageRow {
     cause,
     causeNodes: cause === 'unknown' ? [] : origins,
     leader: leader ?? null,
+    delayMs: outage.delays.reduce((sum, { ms }) => sum + ms, 0),
+    delays: outage.delays,
     text: `${outageEffectText(outage)}. ${outageCauseText(outage)}`,
   };
 }

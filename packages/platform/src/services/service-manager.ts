@@ -77,7 +77,7 @@ export type ExitCause =
 /**
  * The state of the etcd service. `exitsInARow` counts consecutive exits, and is 0 if unknown. The built-in process
  * manager resets the count after etcd has run for a minute. Under systemd, the count is the number of automatic
- * restarts since the last explicit start.
+ * restarts since the last explicit start. `requestedAt` is when systemd began the current start, before the unit's checks.
  */
 export type ServiceState =
   /** The etcd unit is not installed. */
@@ -92,6 +92,7 @@ export type ServiceState =
       readonly kind: 'active';
       readonly pid: number;
       readonly startedAt?: Date;
+      readonly requestedAt?: Date;
       readonly exitsInARow?: number;
     }
   /** etcd has started but is not ready yet. systemd reports this state until etcd has joined the cluster. */
@@ -99,6 +100,7 @@ export type ServiceState =
       readonly kind: 'activating';
       readonly pid?: number;
       readonly startedAt?: Date;
+      readonly requestedAt?: Date;
       readonly exitsInARow?: number;
     }
   | { readonly kind: 'deactivating'; readonly pid?: number }
@@ -141,6 +143,7 @@ export type ServiceState =
       readonly why: string;
       /** Set if the start is waiting, and is not an automatic restart. */
       readonly isRequested?: true;
+      readonly requestedAt?: Date;
     }
   /** The service manager did not respond. */
   | { readonly kind: 'unknown'; readonly why: string };

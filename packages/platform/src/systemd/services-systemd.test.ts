@@ -84,6 +84,10 @@ test.each([
     { kind: 'activating' },
   ],
   [
+    `${loaded}ActiveState=activating\nSubState=start-pre\nMainPID=0\nInactiveExitTimestampMonotonic=45000000\n`,
+    { kind: 'activating', requestedAt: new Date(95_000) },
+  ],
+  [
     `${loaded}ActiveState=activating\nSubState=auto-restart\nMainPID=0\nExecMainCode=1\nExecMainStatus=2\n`,
     { kind: 'restarting', lastExit: { kind: 'exited', code: 2 }, exitsInARow: 0 },
   ],

@@ -148,7 +148,13 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     if (text === undefined) return state;
     // The other lines are the next steps.
     const [why = ''] = text.split('\n');
-    return { kind: 'conditionFailed', why, ...(isRequestedStartPending(shown) && { isRequested: true }) };
+    const requestedAt = state.kind === 'activating' ? state.requestedAt : undefined;
+    return {
+      kind: 'conditionFailed',
+      why,
+      ...(isRequestedStartPending(shown) && { isRequested: true }),
+      ...(requestedAt && { requestedAt }),
+    };
   }
 
   /**

@@ -85,7 +85,10 @@ export function stateFromProperties(
   }
   const pid = Number(value('MainPID'));
   const withPid = pid > 0 ? { pid } : {};
-  const started = startedAt(Number(value('ExecMainStartTimestampMonotonic')), now, monotonicMsAtNow);
+  const startedAt = dateOf(value('ExecMainStartTimestampMonotonic'), now, monotonicMsAtNow);
+  const started = startedAt && { startedAt };
+  const requestedAt = dateOf(value('InactiveExitTimestampMonotonic'), now, monotonicMsAtNow);
+  const requested = requestedAt && { requestedAt };
   const exitsInARow = Number(value('NRestarts')) || 0;
   const restarted = exitsInARow > 0 ? { exitsInARow } : {};
   switch (value('ActiveState')) {
@@ -97,6 +100,7 @@ export function stateFromProperties(
             kind: 'active',
             pid,
             ...started,
+            ...requested,
             ...restarted,
           }
         : { kind: 'unknown', why: 'systemd reports the unit as active, but it has no main PID' };
@@ -104,7 +108,7 @@ export function stateFromProperties(
       return value('SubState').startsWith('auto-restart')
         ? { kind: 'restarting', lastExit: lastExit(shown), exitsInARow }
         : // Until the new process has a PID, the reported start time is that of the previous process, so omit it.
-          { kind: 'activating', ...withPid, ...(pid > 0 ? started : {}), ...restarted };
+          { kind: 'activating', ...withPid, ...(pid > 0 ? started : {}), ...requested, ...restarted };
     case 'deactivating':
       return { kind: 'deactivating', ...withPid };
     case 'failed':
@@ -166,10 +170,9 @@ function enabled(unitFileState: string): 'yes' | 'no' | 'unknown' {
   }
 }
 
-function startedAt(microseconds: number, now: Date, monotonicMsAtNow: number): { startedAt?: Date } {
-  return microseconds > 0
-    ? { startedAt: new Date(now.getTime() - (monotonicMsAtNow - microseconds / 1000)) }
-    : {};
+function dateOf(timestamp: string, now: Date, monotonicMsAtNow: number): Date | undefined {
+  const microseconds = Number(timestamp);
+  return microseconds > 0 ? new Date(now.getTime() - (monotonicMsAtNow - microseconds / 1000)) : undefined;
 }
 
 /** Decodes how the main process exited. ExecMainCode is 1 for a normal exit, 2 for a signal and 3 for a core dump. */

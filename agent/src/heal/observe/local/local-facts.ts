@@ -122,6 +122,7 @@ export function serviceFacts(
   },
 ): ServiceFacts {
   const startedAt = 'startedAt' in state ? state.startedAt?.getTime() : undefined;
+  const requestedAt = 'requestedAt' in state ? state.requestedAt : undefined;
   const { kind, detail = '' } = summarizeService(state);
   return {
     kind,
@@ -135,6 +136,7 @@ export function serviceFacts(
       state.plannedAt && { plannedStopAgeMs: measured.wallMs - state.plannedAt.getTime() }),
     ...(state.kind === 'conditionFailed' && state.isRequested && { isStartWaiting: true }),
     ...(state.kind === 'activating' && state.pid === undefined && { isInStartChecks: true }),
+    ...(requestedAt && { startRequestAgeMs: measured.wallMs - requestedAt.getTime() }),
     upMs: Math.max(measured.forMs, startedAt === undefined ? 0 : measured.wallMs - startedAt),
     forMs: measured.forMs,
     failedStarts: measured.failedStarts,

@@ -113,17 +113,23 @@ export function planStart(reason: 'boot' | 'repair', observed: ObservedState): H
   );
 }
 
-function startBackoff(rule: 'startEtcd' | 'resumeRepair', observed: ObservedState): HealOutcome | undefined {
-  const { service } = observed;
+/** Returns how long the next start must still wait after a failed one. */
+export function backoffLeftMs({ service }: Pick<ObservedState, 'service'>): number {
   // An operator who starts etcd has probably fixed the cause of the failures.
   const skipsBackoff = service.failedStarts === 0 || service.isStartWaiting === true;
   const waitMs = skipsBackoff ? 0 : Math.min(1_000 * 2 ** (service.failedStarts - 1), backoffMsMax);
+  return Math.max(0, waitMs - service.forMs);
+}
+
+function startBackoff(rule: 'startEtcd' | 'resumeRepair', observed: ObservedState): HealOutcome | undefined {
+  const { service } = observed;
+  const leftMs = backoffLeftMs(observed);
   // If a start condition failed, etcd did not run, so its log has no reason.
   const why = (service.kind === 'conditionFailed' ? service.detail : observed.exits.text).slice(0, 200);
-  if (service.forMs >= waitMs) return undefined;
+  if (leftMs === 0) return undefined;
   return blockOutcome(
     `${rule}/${crashCause(observed)}`,
-    `etcd failed to start; attempt ${service.failedStarts + 1} in ${formatDuration(waitMs - service.forMs)}${why === '' ? '' : `: ${why}`}`,
+    `etcd failed to start; attempt ${service.failedStarts + 1} in ${formatDuration(leftMs)}${why === '' ? '' : `: ${why}`}`,
     logCommandEvidence(observed),
   );
 }

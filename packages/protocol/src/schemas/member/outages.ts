@@ -37,6 +37,20 @@ const outageBoundsSchema = z.object({
 });
 export type OutageBounds = z.infer<typeof outageBoundsSchema>;
 
+/** The ways in which the agent or the unit's script delays a start of etcd. See docs/guides/outages.md. */
+export const startDelayKinds = ['peers', 'checks', 'agent', 'backoff', 'refusal'] as const;
+export const startDelaysMax = 8;
+export const startDelayDetailMax = 300;
+
+const startDelaySchema = z.object({
+  kind: z.enum(startDelayKinds),
+  /** The unreachable nodes for `peers`, separated by ", ", and the healing rule for `refusal`. Otherwise empty. */
+  detail: z.string().max(startDelayDetailMax),
+  fromMs: z.number(),
+  untilMs: z.number(),
+});
+export type StartDelay = z.infer<typeof startDelaySchema>;
+
 /** One agent's account of one member. */
 export const outageReportSchema = outageBoundsSchema.extend({
   member: z.string().max(100),
@@ -54,6 +68,8 @@ export const outageReportSchema = outageBoundsSchema.extend({
   voters: z.int().min(1),
   term: z.number().exactOptional(),
   leader: z.string().max(100).exactOptional(),
+  /** Oldest first, and only with the basis `own`. Older agents omit this field, and older coordinators ignore it. */
+  delays: z.array(startDelaySchema).max(startDelaysMax).catch([]).exactOptional(),
 });
 export type OutageReport = z.infer<typeof outageReportSchema>;
 
@@ -73,8 +89,11 @@ export const rejectedClientSchema = z.object({
 export type RejectedClient = z.infer<typeof rejectedClientSchema>;
 
 /** Converts the times to another clock. */
-export function shiftOutage<T extends OutageBounds>(outage: T, byMs: number): T {
-  const { servedMs, downMs, stillDownMs, backMs } = outage;
+export function shiftOutage<T extends OutageBounds & Pick<OutageReport, 'delays'>>(
+  outage: T,
+  byMs: number,
+): T {
+  const { servedMs, downMs, stillDownMs, backMs, delays } = outage;
   const shift = (atMs: number) => Math.round(atMs + byMs);
   return {
     ...outage,
@@ -82,6 +101,9 @@ export function shiftOutage<T extends OutageBounds>(outage: T, byMs: number): T 
     downMs: shift(downMs),
     stillDownMs: shift(stillDownMs),
     ...(backMs !== undefined && { backMs: shift(backMs) }),
+    ...(delays && {
+      delays: delays.map((each) => ({ ...each, fromMs: shift(each.fromMs), untilMs: shift(each.untilMs) })),
+    }),
   };
 }
 
