@@ -33,12 +33,12 @@ async function runAll(env, asJson) {
   const failed = [];
   for (const name of names) {
     process.stderr.write(`${name} …\n`);
-    const short = shortRuns[name];
+    const short = shortRuns[name] ?? { args: [] };
     const program = programOf(name);
-    const args = short === undefined ? [] : [...short.args, '-o', 'json'];
+    const args = short.rows === undefined ? short.args : [...short.args, '-o', 'json'];
     const { code, stdout, output } = await capture(process.execPath, [program, ...args], { env });
     if (code !== 0) failed.push(`${name} ended with ${code}: ${output.trim().split('\n').at(-1)}`);
-    else if (short === undefined) process.stderr.write(stdout);
+    else if (short.rows === undefined) process.stderr.write(stdout);
     else rows.push(...short.rows(JSON.parse(stdout)));
   }
   process.stdout.write(asJson ? `${JSON.stringify({ rows, failed }, null, 2)}\n` : tableOf(rows));

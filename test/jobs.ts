@@ -142,6 +142,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/outages.test.ts': 600,
   'test/hosts/packages.test.ts': 200,
   'test/hosts/patroni-operations.test.ts': 900,
+  'test/hosts/patroni-reboots.test.ts': 380,
   'test/hosts/patroni-restore-failsafe.test.ts': 300,
   'test/hosts/patroni-restore.test.ts': 320,
   'test/hosts/patroni.test.ts': 180,

@@ -1,5 +1,5 @@
 // What `npm run bench` without a name runs of each benchmark, and which of its figures go into the one table. One that is not in here
-// runs with its own defaults and prints its own table.
+// runs with its own defaults and prints its own table, as does an entry without `rows`.
 
 const milliseconds = ({ median }) => `${median.toFixed(0)} ms`;
 
@@ -76,6 +76,7 @@ export const shortRuns = {
       beside('defrag', { median: oursMs }, { median: floorMs }, { median: ratio }, `≤ ${ratioMax}`),
     ],
   },
+  downtime: { args: ['--restarts', '10', '--reboot-rounds', '3'] },
   heal: {
     args: ['--wiped-follower', '--killed', '--rounds', '2'],
     rows: ({ faults }) =>

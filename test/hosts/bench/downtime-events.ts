@@ -4,10 +4,9 @@ import { reboot, signalEtcd, wipeDataDir } from '../../worlds/hosts/faults.js';
 import type { LabHost } from '../lab/host.js';
 import type { Lab } from '../lab/lab.js';
 import { partitionNetwork } from '../lab/partition.js';
+import { quotaMiB } from './downtime-cluster.js';
 
-export const quotaMiB = 256;
-
-export interface Stage {
+interface Stage {
   readonly lab: Lab;
   readonly leader: LabHost;
   readonly followers: readonly [LabHost, LabHost];

@@ -153,9 +153,14 @@ export interface Gap {
   readonly untilMs: number;
 }
 
-export function findGaps(writeTimes: readonly number[], startedMs: number, nowMs: number): Gap[] {
+export function findGaps(
+  writeTimes: readonly number[],
+  startedMs: number,
+  nowMs: number,
+  lengthMsMin = gapMsMin,
+): Gap[] {
   const times = [...writeTimes.filter((ms) => ms > startedMs).sort((a, b) => a - b), nowMs];
   return times
     .map((untilMs, at) => ({ fromMs: times[at - 1] ?? startedMs, untilMs }))
-    .filter(({ fromMs, untilMs }) => untilMs - fromMs >= gapMsMin);
+    .filter(({ fromMs, untilMs }) => untilMs - fromMs >= lengthMsMin);
 }

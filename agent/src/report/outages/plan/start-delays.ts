@@ -4,7 +4,12 @@
  * A manual or planned stop and a repair are not delays, because no start is due until they end.
  */
 import { type StartDelay, startDelayDetailMax, startDelaysMax } from '@etcd-agent/protocol';
-import { hasEtcdProcess, isStopped, uncheckedPeers, unreachableQuorumPeers } from '../../../heal/plan/conditions.js';
+import {
+  hasEtcdProcess,
+  isStopped,
+  uncheckedPeers,
+  unreachableQuorumPeers,
+} from '../../../heal/plan/conditions.js';
 import { findHazards } from '../../../heal/plan/hazards.js';
 import type { ObservedState } from '../../../heal/plan/observed-state.js';
 import type { HealPlan } from '../../../heal/plan/plan-heal.js';
