@@ -10,6 +10,7 @@ import { finishKeyReplacement } from './certificates/key-replacement.js';
 import { awaitsCoordinatorTakeover } from './certificates/replaced-coordinator.js';
 import { Preflight } from './checks/preflight/preflight.js';
 import { removeInterruptedRehearsals } from './checks/rehearsal/rehearsal-etcd.js';
+import { Drains } from './drain/drains.js';
 import type { AgentHost } from './host/agent-host.js';
 import type { ConfigSources } from './host/config.js';
 import { quarantineDamagedSpec } from './host/state/lost-spec.js';
@@ -83,6 +84,7 @@ export async function startAgent(
   const installer = new Installer(host, reconciler.mutex);
   void installer.finishInterrupted();
   const backups = startBackups(host, reconciler.healer, snapshotDirectory);
+  const drains = new Drains(host, reconciler, identity);
   const reports = startReports(host, {
     startedAt,
     identity,
@@ -90,8 +92,9 @@ export async function startAgent(
     outages,
     backups: backups.parts,
     reportClone,
+    onAssessment: (assessment) => drains.follow(assessment),
   });
-  const core = { host, configSources, reconciler, adoption, installer, snapshotDirectory, outages };
+  const core = { host, configSources, reconciler, adoption, installer, snapshotDirectory, outages, drains };
   const agent: RunningAgent = {
     parts: { ...core, ...backups.parts, ...reports.parts },
     startedAt,

@@ -52,7 +52,7 @@ function show(error: unknown): number {
   printError(`etcd-agent: ${message}`);
   const next = (error as { next?: string }).next;
   if (next !== undefined) printError(`  next: ${next}`);
-  return exit.failed;
+  return exitCode ?? exit.failed;
 }
 
 function printError(text: string): void {

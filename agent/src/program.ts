@@ -2,7 +2,9 @@
  * Defines the commands and options of `etcd-agent`. This module is also used to generate the man page and shell
  * completions, so it must have no side effects and must load commands lazily.
  */
-import { Command, Option } from 'commander';
+import { drainMsLimits, durationUnits, parseDuration } from '@etcd-agent/protocol/durations';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import type { DrainOptions } from './commands/drain/drain.js';
 import { type ConfigKey, configKeys, flagName } from './host/config.js';
 import { version } from './version.js';
 
@@ -52,6 +54,38 @@ program
   .action(async (options: { output: string }) =>
     (await import('./commands/status/status.js')).runStatus(sources(), options.output),
   );
+program
+  .command('drain')
+  .description('wait until this host may go down, and keep the other hosts up meanwhile')
+  .addOption(durationOption('--wait <duration>', 'how long to wait; 0 checks only once', parseWait))
+  .addOption(
+    durationOption('--for <duration>', 'when the drain expires if the host does not return', parseLength),
+  )
+  .option('--allow-downtime', 'accept that a cluster of one or two voters stops serving')
+  .addOption(
+    new Option('--end', 'end the drain without a reboot').conflicts(['wait', 'for', 'allowDowntime']),
+  )
+  .addOption(new Option('-o, --output <format>', 'output format').choices(['table', 'json']).default('table'))
+  .addHelpText('after', '\nExample:\n  etcd-agent drain && reboot')
+  .action(async (options: DrainOptions) =>
+    (await import('./commands/drain/drain.js')).runDrain(sources(), options),
+  );
+
+function durationOption(flags: string, description: string, parse: (text: string) => number): Option {
+  return new Option(flags, description).argParser(parse).default(30 * durationUnits.m, '30m');
+}
+
+function parseWait(text: string): number {
+  const ms = text === '0' ? 0 : parseDuration(text);
+  if (ms === undefined) throw new InvalidArgumentError('Expected a duration such as 90s, 30m or 2h.');
+  return ms;
+}
+
+function parseLength(text: string): number {
+  const ms = parseWait(text);
+  if (ms < drainMsLimits.min || ms > drainMsLimits.max) throw new InvalidArgumentError('Expected 10s to 7d.');
+  return ms;
+}
 
 function sources() {
   const { config, ...rest } = program.opts<{ config?: string } & Partial<Record<ConfigKey, string>>>();

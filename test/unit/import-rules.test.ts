@@ -188,7 +188,9 @@ const rules: readonly ImportRule[] = [
     of: () => true,
     violation: (source) =>
       imports(source, (from) =>
-        /^@etcd-agent\/(?!offsite\/formats$|protocol\/shell-quote$|platform\/exit$)[^/]+\//.test(from),
+        /^@etcd-agent\/(?!offsite\/formats$|protocol\/(shell-quote|durations)$|platform\/exit$)[^/]+\//.test(
+          from,
+        ),
       ) ??
       imports(
         source,

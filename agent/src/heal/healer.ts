@@ -9,6 +9,7 @@ import type { LastQuorum, MemberLatency, MemberSpec } from '@etcd-agent/protocol
 import type { AgentHost } from '../host/agent-host.js';
 import { Loop } from '../host/loop.js';
 import type { Mutex } from '../host/mutex.js';
+import type { DrainRecord } from '../host/state/drain-record.js';
 import { type EventLog, openEventLog } from '../host/state/events.js';
 import type { StoredRaftPosition } from '../host/state/heal-store.js';
 import type { StoredIdentity } from '../host/state/store.js';
@@ -134,7 +135,9 @@ export class Healer {
       observationHistory: new ObservationHistory(members),
       served: new ServedReadTracker(served),
     };
-    return new Healer(host, identity, mutex, events, history, parts, onStart, walTracker);
+    const healer = new Healer(host, identity, mutex, events, history, parts, onStart, walTracker);
+    await healer.drain.load();
+    return healer;
   }
 
   start(): void {
@@ -225,6 +228,10 @@ export class Healer {
 
   get transfers(): TransferHistory {
     return this.observer.transfers;
+  }
+
+  get drain(): DrainRecord {
+    return this.observer.drain;
   }
 
   get zeroed(): ZeroedValues {

@@ -32,6 +32,7 @@ import type {
   MemberLatency,
   MemberSpec,
   PeerView,
+  RpcParams,
   RpcResult,
   WaitReason,
 } from '@etcd-agent/protocol';
@@ -116,6 +117,14 @@ export interface PeerLinks {
   ): Promise<string | null>;
   /** Fetches the state of the peer's log archive. Rejects if the peer is too old to provide it. */
   archive(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<ArchiveStatus | null>;
+  /** Calls a method whose result needs no conversion. Rejects with the peer's Fault, also if it is too old. */
+  call<M extends 'peer.drain' | 'peer.claimDrain' | 'peer.endDrain'>(
+    peer: AgentSpecEntry,
+    self: StoredIdentity,
+    method: M,
+    params: RpcParams<AgentMethods, M>,
+    deadlineMs: number,
+  ): Promise<RpcResult<AgentMethods, M>>;
   /** Calls `listener` when a peer closes its link, as it does at a shutdown. Returns a function that unsubscribes. */
   onDisconnect(listener: (node: string) => void): () => void;
   close(): void;

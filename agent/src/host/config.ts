@@ -212,6 +212,8 @@ export function agentPaths(config: AgentConfig) {
     diskRollback: state('disk-rollback.json'),
     dispute: state('dispute.json'),
     outages: state('outages.json'),
+    /** The drain of this node or of another. */
+    drain: state('drain.json'),
     /** The coordinator's encrypted state, and the versions of its current and previous contents. */
     stateCopy: state('coordinator.state'),
     stateCopyLabels: state('coordinator-state.json'),
@@ -247,6 +249,8 @@ export function agentPaths(config: AgentConfig) {
     diskVerified: join(config.runDir, 'cleared'),
     /** When the agent stopped etcd or began to start it. Exists until etcd runs. */
     plannedStop: join(config.runDir, 'planned-stop'),
+    /** Exists if `drain` was written since the boot. */
+    drainBoot: join(config.runDir, 'drain-recorded'),
     /** How long a start has waited for unreachable agents. */
     peerWait: join(config.runDir, 'peer-wait.json'),
     /** Exists during an automatic defragmentation, and contains its timeout in milliseconds. */

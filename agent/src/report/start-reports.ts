@@ -1,6 +1,7 @@
 /** Assembles the components that only watch and report: conditions, the webhook, metrics and the unit's status line. */
 import type { Backups } from '../backup/start-backups.js';
 import { CertificateWatch } from '../certificates/certificate-watch.js';
+import type { HealAssessment } from '../heal/assessment.js';
 import type { AgentHost } from '../host/agent-host.js';
 import type { StoredIdentity } from '../host/state/store.js';
 import type { Reconciler } from '../reconciler/reconciler.js';
@@ -27,12 +28,14 @@ interface ReportSources {
   readonly outages: OutageRecorder;
   readonly backups: Backups['parts'];
   readonly reportClone: ConstructorParameters<typeof CloneWatch>[2];
+  /** Called after the reports have seen the assessment. */
+  readonly onAssessment: (assessment: HealAssessment) => void;
 }
 
 /** `close` omits `rewrites`, which must outlast the reconciler's writes. */
 export function startReports(
   host: AgentHost & { readonly managed: ManagedFiles },
-  { startedAt, identity, reconciler, outages, backups, reportClone }: ReportSources,
+  { startedAt, identity, reconciler, outages, backups, reportClone, onAssessment }: ReportSources,
 ) {
   const { healer } = reconciler;
   const certificates = new CertificateWatch(host, healer.events);
@@ -55,6 +58,7 @@ export function startReports(
     checkOutages(assessment);
     void checkCompaction(assessment);
     void checkDatabaseLock(host, healer.conditions, assessment);
+    onAssessment(assessment);
   };
 
   const { schedule, uploader, keyHistory } = backups;

@@ -13,6 +13,7 @@ import type { DiskBudget } from '../backup/space/disk-budget.js';
 import type { SnapshotGrants } from '../backup/transfer/snapshot-grants.js';
 import type { Uploader } from '../backup/uploads/uploader.js';
 import type { Preflight } from '../checks/preflight/preflight.js';
+import type { Drains } from '../drain/drains.js';
 import type { AgentHost } from '../host/agent-host.js';
 import type { ConfigSources } from '../host/config.js';
 import type { StoredIdentity } from '../host/state/store.js';
@@ -55,6 +56,7 @@ export interface RpcCallContext {
   readonly rewrites: FileRewriteWatcher;
   readonly metrics: Pick<MetricsEndpoint, 'revoked'>;
   readonly outages: OutageRecorder;
+  readonly drains: Drains;
   readonly plannedChanges: PlannedChanges;
   /**
    * The agent's background loops. Handlers lock `reconciler.mutex` so that a handler and a loop never modify the node

@@ -4,12 +4,17 @@
  */
 import { rebootHost } from '@etcd-agent/platform';
 import type { AgentMethods, GuardResultView } from '@etcd-agent/protocol';
-import { Fault } from '@etcd-agent/protocol';
+import { drainText, Fault } from '@etcd-agent/protocol';
 import type { z } from 'zod';
 import { healthyVotersExcept } from '../heal/execute/membership-calls.js';
 import type { Healer } from '../heal/healer.js';
 import { isEtcdRunning, localMemberId } from '../heal/plan/conditions.js';
-import { failedGuards, guardQuorumWithout, voterCountsWithout } from '../heal/plan/guards/guards.js';
+import {
+  blockingDrain,
+  failedGuards,
+  guardQuorumWithout,
+  voterCountsWithout,
+} from '../heal/plan/guards/guards.js';
 import { guardPrecedence, noStopClaim } from '../heal/plan/guards/precedence.js';
 import type { ObservedState } from '../heal/plan/observed-state.js';
 import { hiddenFilesText } from '../heal/plan/repair/hidden-files-rule.js';
@@ -171,6 +176,8 @@ async function evaluateRestart(healer: Healer, request: RestartRequest, version:
   if (cluster.kind === 'unknown')
     return { ...latest, voters: [], guards: [...guards, guard('quorum', false, cluster.why)] };
   const id = localMemberId(observed);
+  const drain = blockingDrain(cluster, id);
+  if (drain !== undefined) guards.push(guard('notDrained', false, drainText(drain)));
   const { n, healthy } = voterCountsWithout(cluster, undefined);
   if (stopsService === true && n < 3) {
     const all = guard('quorum', healthy === n, `${healthy} of ${n} voters healthy, all needed`);

@@ -36,6 +36,7 @@ import { unlessStalled } from '../report/stalled-disk/unless-stalled.js';
 import type { RpcCallContext } from './call-context.js';
 import { adoptHandlers } from './handlers/adopt-handlers.js';
 import { certificateHandlers } from './handlers/certificate-handlers.js';
+import { drainHandlers } from './handlers/drain-handlers.js';
 import { healHandlers } from './handlers/heal-handlers.js';
 import { historyHandlers } from './handlers/history-handlers.js';
 import { workloadHandlers } from './handlers/load-handlers.js';
@@ -190,6 +191,7 @@ const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
     }),
 
   ...adoptHandlers,
+  ...drainHandlers,
   ...healHandlers,
   ...historyHandlers,
   ...workloadHandlers,

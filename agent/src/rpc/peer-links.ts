@@ -1,6 +1,6 @@
 /**
- * Keeps one persistent connection to each peer agent and reconnects on demand. Requests between agents are read-only
- * and double as reachability checks.
+ * Keeps one persistent connection to each peer agent and reconnects on demand. The requests double as
+ * reachability checks.
  */
 import { certificatePem, readCertificate } from '@etcd-agent/pki';
 import { dialLink, type LinkChannel } from '@etcd-agent/platform';
@@ -128,6 +128,10 @@ export function openPeerLinks(): PeerLinks {
       const { caller } = await linkTo(peer, self, deadlineMs);
       return caller.call('peer.claimTransfer', { term }, deadlineMs);
     },
+    async call(peer, self, method, params, deadlineMs) {
+      const { caller } = await linkTo(peer, self, sharedDialMsMax);
+      return caller.call(method, params, deadlineMs);
+    },
     onDisconnect(listener) {
       disconnectListeners.add(listener);
       return () => disconnectListeners.delete(listener);
@@ -143,6 +147,15 @@ export function openPeerLinks(): PeerLinks {
 export async function connectForTransfer(peer: PeerAddress, self: StoredIdentity): Promise<PeerConnection> {
   const { channel, caller } = await dial(peer, self, rpcLimits.handshakeMsMax, '');
   return { ...caller, close: () => channel.close(closeCodes.normal, '') };
+}
+
+/** Connects a command to the agent on its own host. */
+export function connectToOwnAgent(
+  address: string,
+  port: number,
+  self: StoredIdentity,
+): Promise<PeerConnection> {
+  return connectForTransfer({ name: self.node, address, port, certificateSha256: anyCertificate }, self);
 }
 
 /** See `peer.reportClone`. Returns whether the agent at that address is the original. */

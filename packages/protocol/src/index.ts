@@ -46,6 +46,7 @@ export {
   tlsExporterLabel,
 } from './enrolment/proof.js';
 export type { DataDamage, DiskBudgetView } from './methods/disk-methods.js';
+export type { Drain, DrainResult } from './methods/drain-methods.js';
 export type { KeySelection } from './methods/history-methods.js';
 export {
   type ArchiveStatus,
@@ -334,6 +335,7 @@ export {
   webhookStatusSchema,
 } from './schemas/spec/webhook.js';
 export { escapeControlCharacters } from './text/control-characters.js';
+export { drainText } from './text/drain-text.js';
 export {
   formatGuardReasons,
   formatStepMessage,

@@ -8,6 +8,7 @@ import { nameSchema } from './enrolment/identity.js';
 import { adoptionMethods } from './methods/adoption-methods.js';
 import { certificateMethods } from './methods/certificate-methods.js';
 import { diskMethods } from './methods/disk-methods.js';
+import { drainMethods } from './methods/drain-methods.js';
 import { etcdMethods } from './methods/etcd-methods.js';
 import { healingMethods } from './methods/healing-methods.js';
 import { historyMethods } from './methods/history-methods.js';
@@ -41,6 +42,7 @@ export const agentMethods = {
   ...snapshotMethods,
   ...stateCopyMethods,
   ...diskMethods,
+  ...drainMethods,
 };
 
 /** The only methods available before an agent is enrolled. Each can be called once per connection. */

@@ -97,6 +97,7 @@ export function simPeers({
       request(peer, deadlineMs, ({ healer }, send) => void healer.lastQuorum().then(send, () => {})),
     archive: () => Promise.reject(new Error('simulated agents have no log archive')),
     deliveries: () => Promise.reject(new Error('simulated agents have no webhook')),
+    call: (_peer, _self, method) => Promise.reject(new Error(`simulated agents do not call ${method}`)),
     onDisconnect: (listener) => {
       disconnectListeners.add(listener);
       return () => disconnectListeners.delete(listener);

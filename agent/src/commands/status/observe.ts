@@ -5,14 +5,13 @@ import { dirname, join } from 'node:path';
 import { featuresOf, parseEtcdVersion } from '@etcd-agent/etcd';
 import {
   bootFilePaths,
-  findSupervisedProcess,
   linuxFiles,
   localAddresses,
   minimalEnvironment,
   proxyVariablesIn,
   systemdServices,
 } from '@etcd-agent/platform';
-import { isLocalAddress, type ServiceStateView } from '@etcd-agent/protocol';
+import { isLocalAddress } from '@etcd-agent/protocol';
 import {
   type ClientCredentials,
   clientCredentials,
@@ -32,8 +31,8 @@ import { findUnusableDisk } from '../../host/state/state-disk.js';
 import { StateError } from '../../host/state/state-file.js';
 import { hasLocalAddress } from '../../member/addresses.js';
 import { etcdBinaryPath } from '../../member/binary/etcd-binary.js';
-import { summarizeService } from '../../member/service/summarize-service.js';
 import { activityFile } from '../../reconciler/watchdog/activity-report.js';
+import { observeService } from '../observe-service.js';
 import type { EtcdctlFacts, StatusFacts } from './facts.js';
 import { queryMembers } from './query-members.js';
 import type { StoredState } from './read-state.js';
@@ -54,7 +53,7 @@ export async function observeStatus(
   // A retired node's certificates are revoked, so it neither queries etcd nor needs a renewal.
   const credentials = retirement ? undefined : await clientCredentials(host).catch(() => undefined);
   const [service, probes, certificates, activity, startBlocked, isUnverified, etcdctl] = await Promise.all([
-    observeService(host),
+    observeService(config),
     credentials && queryMembers(host, spec, credentials),
     certificateViews({ files, paths, store: { identity: async () => identity } }).catch(() => []),
     activityFile(host).read(),
@@ -111,15 +110,6 @@ async function confirmAgentPid({ services }: Host, pid: number | undefined): Pro
   if (services.kind !== 'systemd' || pid === undefined) return undefined;
   const unit = await systemdServices({ name: 'etcd-agent.service' }).observe();
   return 'pid' in unit && unit.pid === pid ? pid : undefined;
-}
-
-/** Does not open the process supervisor, which would restart etcd. */
-async function observeService({ services, files, paths }: Host): Promise<ServiceStateView> {
-  if (services.kind === 'systemd') return summarizeService(await systemdServices().observe());
-  return findSupervisedProcess(files, paths.processState).then(
-    (child) => (child === undefined ? { kind: 'inactive' } : { kind: 'active', pid: child.pid }),
-    (error: Error) => ({ kind: 'unknown', detail: error.message }),
-  );
 }
 
 async function observeEtcdctl(

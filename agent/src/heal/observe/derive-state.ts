@@ -11,7 +11,7 @@ import {
   type QuorumProbe,
   type QuorumState,
 } from '@etcd-agent/etcd';
-import type { MemberSpec, RaftPositionView } from '@etcd-agent/protocol';
+import type { Drain, MemberSpec, RaftPositionView } from '@etcd-agent/protocol';
 import { memoizeByText } from '../../host/memoize-by-text.js';
 import type { StoredRaftPosition } from '../../host/state/heal-store.js';
 import { hasEtcdProcess } from '../plan/conditions.js';
@@ -133,6 +133,7 @@ export function deriveClusterFacts(
   { endpoints, peers }: ClusterObservation,
   alarms: readonly Alarm[],
   state: QuorumState,
+  drain?: Drain,
 ): ClusterFacts {
   // Ignore any endpoint that belongs to a different cluster.
   const sameCluster = endpoints.filter(({ status }) => status?.clusterId === spec.cluster.clusterId);
@@ -170,6 +171,7 @@ export function deriveClusterFacts(
     members: first.list.map((member): ClusterMember => ({ ...member, node: nodeOf(spec, member) })),
     healthy: healthy.filter((id) => first.list.some((member) => member.id === id)),
     ...(defragmenting.length === 0 ? {} : { defragmenting }),
+    ...(drain && { drain }),
     lists: others.length,
     inSomeList: [...new Set(listing.flatMap(({ list }) => list.map(({ id }) => id)))],
     leader,

@@ -7,6 +7,7 @@ import { type QuorumProgress, trackQuorum } from '@etcd-agent/etcd';
 import { fallBackTo, type ServiceExit } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
+import { DrainRecord } from '../../host/state/drain-record.js';
 import type { StoredIdentity } from '../../host/state/store.js';
 import { findDiskChange } from '../../member/data/file-systems.js';
 import { independentMembers } from '../../member/data/independence.js';
@@ -79,6 +80,7 @@ export class Observer {
   readonly routine: RoutineWork;
   readonly latency: LatencyWatch;
   readonly transfers: TransferHistory;
+  readonly drain: DrainRecord;
   readonly database: DatabaseCheck;
   readonly data: DataChecks;
   readonly unresponsive: UnresponsiveCause;
@@ -115,6 +117,7 @@ export class Observer {
     this.maintenance = new MaintenanceState(host);
     this.latency = new LatencyWatch(host, onResponse);
     this.transfers = new TransferHistory(host);
+    this.drain = new DrainRecord(host);
     this.dns = new DnsWatch(host);
     this.votes = new VoteRecords(host);
     this.routine = new RoutineWork(host.clock);
@@ -276,7 +279,8 @@ export class Observer {
     const isBooting =
       pid === undefined && journal === undefined && !refresh && watchedMs < spec.healing.watchMs;
     const alarms = await this.alarms.read(observation, nowMs, { skipsPoll: isBooting });
-    const cluster = deriveClusterFacts(spec, observation, alarms, quorum.state);
+    const drain = this.drain.current();
+    const cluster = deriveClusterFacts(spec, observation, alarms, quorum.state, drain);
     const localNode = deriveLocalNode(spec, observation, {
       ...storage,
       versionBlocker,
@@ -336,6 +340,7 @@ export class Observer {
       ...this.service.exitsAndCrashes(),
       journal,
       ...memoryFacts(memory, wallMs),
+      ...(drain && { drain }),
       isReenrolled,
       stalledMs: 0,
     };

@@ -5,6 +5,7 @@
  */
 import type { Alarm, ClusterId, Member, MemberId, MemberStatus, QuorumState } from '@etcd-agent/etcd';
 import type {
+  Drain,
   HealingPause,
   HealingPolicy,
   LastQuorum,
@@ -13,6 +14,7 @@ import type {
   PeerView,
   RaftPositionView,
 } from '@etcd-agent/protocol';
+import type { DrainFacts } from '../../host/state/drain-record.js';
 import type { RepairJournal } from '../../host/state/repair-journal.js';
 import type { DiskChange } from '../../member/data/file-systems.js';
 import type { MaintenanceFacts } from './maintenance-facts.js';
@@ -27,6 +29,8 @@ export interface ObservedState {
   readonly watchedMs: number;
   readonly policy: HealingPolicy;
   readonly pause: HealingPause | undefined;
+  /** The drain of this node or of another. */
+  readonly drain?: DrainFacts | undefined;
   readonly localNode: LocalNodeFacts;
   readonly service: ServiceFacts;
   readonly data: DataDirFacts;
@@ -331,6 +335,8 @@ export type ClusterFacts =
       readonly healthy: readonly MemberId[];
       /** Members whose agents are defragmenting them or are about to. They may still be listed in `healthy`. */
       readonly defragmenting?: readonly MemberId[];
+      /** The node whose host may go down at any moment. Its member may still be listed in `healthy`. */
+      readonly drain?: Drain;
       /** Number of remote endpoints that returned a linearizable member list. */
       readonly lists: number;
       /** Member IDs that appear in the member list of at least one endpoint. */

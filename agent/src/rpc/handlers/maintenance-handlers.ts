@@ -6,8 +6,10 @@
 import { BoltError } from '@etcd-agent/etcd';
 import { connectionsTo } from '@etcd-agent/platform';
 import type { AgentMethods, RpcHandlers } from '@etcd-agent/protocol';
-import { Fault } from '@etcd-agent/protocol';
+import { drainText, Fault } from '@etcd-agent/protocol';
 import { readV2Usage } from '../../backup/disk-report/members-on-disk.js';
+import { localMemberId } from '../../heal/plan/conditions.js';
+import { blockingDrain } from '../../heal/plan/guards/guards.js';
 import { etcdBinaryPath } from '../../member/binary/etcd-binary.js';
 import { etcdOptionProblems } from '../../member/binary/option-problems.js';
 import { clientConnections } from '../../member/client-connections.js';
@@ -113,6 +115,9 @@ export const maintenanceHandlers: RpcHandlers<MaintenanceMethods, RpcCallContext
     } else {
       const assessment = await healer.assess();
       if (assessment === undefined) throw missingSpecFault();
+      const drain = blockingDrain(assessment.observed.cluster, localMemberId(assessment.observed));
+      if (drain !== undefined)
+        throw new Fault('refused', `cannot defragment ${spec.node}: ${drainText(drain)}`);
       const permit = await healer.gate.permitOnlineDefrag(assessment, spec.node);
       healer.expectUnresponsive({ what: `the defragmentation started by ${by}`, forMs });
       await host.database.beforeOnline(dataDir, permit.data);

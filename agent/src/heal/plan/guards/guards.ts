@@ -6,6 +6,8 @@
 
 import { type MemberId, quorum } from '@etcd-agent/etcd';
 import {
+  type Drain,
+  drainText,
   formatBytes,
   formatDuration,
   type GuardResultView,
@@ -50,6 +52,15 @@ export function otherJoiningMembers(
   );
 }
 
+/**
+ * Returns the drain that must end before member `id` is taken out of service. A drain delays nothing that could bring
+ * service back: neither the repair of a member that is not serving, nor any work during an alarm.
+ */
+export function blockingDrain(cluster: ClusterFacts, id: MemberId): Drain | undefined {
+  const isInService = cluster.kind === 'known' && cluster.healthy.includes(id) && cluster.alarms.length === 0;
+  return isInService ? cluster.drain : undefined;
+}
+
 /** Checks that a member can be stopped or removed. The other voters must have quorum both before and after the removal. */
 export function guardQuorumWithout(cluster: KnownClusterFacts, id: MemberId): GuardResult {
   const entry = cluster.members.find((member) => member.id === id);
@@ -59,6 +70,11 @@ export function guardQuorumWithout(cluster: KnownClusterFacts, id: MemberId): Gu
     return view('quorum', healthy >= quorum(n), `${healthy} of ${n} voters healthy, ${quorum(n)} needed`);
   }
   const most = Math.max(quorum(n), n > 1 ? quorum(n - 1) : 1);
+  const drain = blockingDrain(cluster, id);
+  const isCounted = cluster.members.some(
+    (each) => each.node === drain?.node && each.id !== id && serving.includes(each.id),
+  );
+  if (drain !== undefined && isCounted && healthy === most) return view('otherWork', false, drainText(drain));
   return view(
     'quorum',
     n >= 3 && healthy >= most,

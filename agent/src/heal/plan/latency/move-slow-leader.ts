@@ -128,13 +128,14 @@ function electionBlocker(
 
 /** Returns the follower and its delay, or the reason why it must not become the leader. */
 function candidate(
-  { peers, latency, localNode, transfer }: ObservedState,
+  { peers, latency, localNode, transfer, drain }: ObservedState,
   { node, status }: Follower,
   ownDelayMs: number,
 ): (Follower & { readonly delayMs: number }) | string {
   const agent = peers.find((peer) => peer.node === node);
   const reported = latency.peers.find((peer) => peer.node === node)?.latency;
   if (localNode.removed.includes(node)) return `${node} is being removed`;
+  if (drain?.node === node) return `${node} is drained`;
   if (agent?.kind !== 'up' || reported === undefined) return `the agent on ${node} is unreachable or too old`;
   if (agent.view.intent !== 'none') return `${node} is being repaired`;
   const { slow, delayMs } = reported;

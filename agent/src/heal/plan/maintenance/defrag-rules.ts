@@ -9,8 +9,14 @@
  * missing member or agent only delays defragmentation.
  */
 import { defragBytesNeeded, defragDefect, defragMsMax, laggingMembers, quorum } from '@etcd-agent/etcd';
-import { formatBytes, formatDuration, sortSlowMembersLast, type WaitCause } from '@etcd-agent/protocol';
-import { otherJoiningMembers } from '../guards/guards.js';
+import {
+  drainText,
+  formatBytes,
+  formatDuration,
+  sortSlowMembersLast,
+  type WaitCause,
+} from '@etcd-agent/protocol';
+import { blockingDrain, otherJoiningMembers } from '../guards/guards.js';
 import { type MemberDbSize, reclaimableBytes, significantChangeBytes } from '../maintenance-facts.js';
 import type { ObservedState } from '../observed-state.js';
 import { type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
@@ -208,6 +214,8 @@ function clusterBlocker(scope: MaintenanceScope, need: DefragNeed): Blocker {
   const paused = views.find((view) => view.paused);
   if (paused !== undefined) return ['notPaused', `healing is paused on ${paused.node}`];
   if (facts.blockedBy !== undefined) return ['otherWork', `waiting for ${facts.blockedBy}`];
+  const drain = blockingDrain(cluster, scope.own.id);
+  if (drain !== undefined) return ['otherWork', drainText(drain)];
   if (facts.isTakingSnapshot) return ['turn', 'this agent is taking a snapshot'];
   const busy = views.find(({ maintenance }) => maintenance === 'held' || maintenance === 'defragmenting');
   if (busy?.maintenance === 'held')

@@ -51,7 +51,7 @@ export function startEtcdRule(observed: ObservedState): HealOutcome {
     );
   const delay = stopDelay(observed);
   if (delay === undefined) return planStart('boot', observed);
-  if (delay.isManual && policy.mode === 'watch')
+  if (delay.isManual && !delay.isDrained && policy.mode === 'watch')
     return blockOutcome('startEtcd/mode', `${delay.why}; healing.mode is watch`);
   return blockOutcome(
     delay.isManual ? 'startEtcd/stoppedByHand' : 'startEtcd',

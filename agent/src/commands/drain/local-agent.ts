@@ -1,0 +1,118 @@
+/** Calls the agent on this host with the node's own certificate, which only root can read. */
+import { DialError, FileError, linuxFiles } from '@etcd-agent/platform';
+import {
+  type AgentMethods,
+  type DrainResult,
+  Fault,
+  LinkError,
+  type MemberSpec,
+  type RpcClient,
+  type RpcParams,
+} from '@etcd-agent/protocol';
+import { blocked } from '../../drain/plan/plan-drain.js';
+import { type AgentConfig, agentPaths, listenHost, listenPort } from '../../host/config.js';
+import { drainFile } from '../../host/state/drain-record.js';
+import { hasLostSpec, lostSpecText } from '../../host/state/lost-spec.js';
+import { AgentStore, type StoredIdentity } from '../../host/state/store.js';
+import { connectToOwnAgent } from '../../rpc/peer-links.js';
+import { observeService } from '../observe-service.js';
+
+export type DrainAttempt = DrainResult & {
+  readonly node: string | null;
+  /** The end of an earlier drain of this node that is still in effect. */
+  readonly earlierUntil?: string | undefined;
+};
+
+interface LocalNode {
+  readonly identity: StoredIdentity | undefined;
+  readonly spec: MemberSpec | undefined;
+  readonly isSpecLost: boolean;
+}
+
+const slowMs = 1_000;
+/** An attempt observes the cluster twice, and may wait for a healing step. */
+const attemptMsMax = 30_000;
+
+/** Makes one attempt. Calls `onSlow` if that takes more than a second. */
+export async function requestDrain(
+  config: AgentConfig,
+  request: RpcParams<AgentMethods, 'peer.requestDrain'>,
+  onSlow: () => void,
+): Promise<DrainAttempt> {
+  const local = await readLocalNode(config);
+  const node = local.identity?.node ?? null;
+  const timer = setTimeout(onSlow, slowMs);
+  const result = await attempt(config, local, request).finally(() => clearTimeout(timer));
+  if (result.kind !== 'blocked') return { ...result, node };
+  const stored = await drainFile({ files: linuxFiles, paths: agentPaths(config) }).read();
+  const isDrained = stored?.node === node && Date.parse(stored.until) > Date.now();
+  return { ...result, node, earlierUntil: isDrained ? stored.until : undefined };
+}
+
+export async function endDrain(config: AgentConfig): Promise<{ node: string | null; wasDrained: boolean }> {
+  const { identity, spec } = await readLocalNode(config);
+  if (identity === undefined || spec === undefined)
+    return { node: identity?.node ?? null, wasDrained: false };
+  const ended = await withAgent(config, identity, (agent) =>
+    agent.call('peer.endDrain', {}, attemptMsMax),
+  ).catch((error: unknown) => {
+    const { reason, next } = unreachable(error);
+    throw Object.assign(new Error(`cannot end the drain: ${reason}`), { next });
+  });
+  return { node: identity.node, ...ended };
+}
+
+async function attempt(
+  config: AgentConfig,
+  { identity, spec, isSpecLost }: LocalNode,
+  request: RpcParams<AgentMethods, 'peer.requestDrain'>,
+): Promise<DrainResult> {
+  if (isSpecLost) return blocked(lostSpecText);
+  const isManaged = identity !== undefined && spec !== undefined;
+  if (!isManaged || spec.unwanted.includes(spec.node)) {
+    const { kind } = await observeService(config);
+    if (['missing', 'masked', 'inactive', 'failed', 'conditionFailed'].includes(kind))
+      return { kind: 'noMember' };
+    if (!isManaged)
+      return {
+        ...blocked(`etcd.service is ${kind}, but the agent does not manage it`),
+        isFinal: kind !== 'unknown',
+      };
+  }
+  return withAgent(config, identity, (agent) => agent.call('peer.requestDrain', request, attemptMsMax)).catch(
+    unreachable,
+  );
+}
+
+async function readLocalNode(config: AgentConfig): Promise<LocalNode> {
+  const store = new AgentStore(linuxFiles, agentPaths(config));
+  try {
+    const identity = await store.identity();
+    const isSpecLost = (await store.retirement()) === undefined && (await hasLostSpec({ store }));
+    return { identity, spec: await store.spec(), isSpecLost };
+  } catch (error) {
+    const isDenied = error instanceof FileError && error.code === 'EACCES';
+    throw isDenied
+      ? Object.assign(error, { next: `sudo etcd-agent ${process.argv.slice(2).join(' ')}` })
+      : error;
+  }
+}
+
+async function withAgent<T>(
+  { listen }: AgentConfig,
+  identity: StoredIdentity,
+  act: (agent: RpcClient<AgentMethods>) => Promise<T>,
+): Promise<T> {
+  const host = listenHost(listen);
+  const address = host === '::' || host === '0.0.0.0' ? '127.0.0.1' : host;
+  const agent = await connectToOwnAgent(address, listenPort(listen), identity);
+  // Closing the connection also cancels an attempt that has timed out.
+  return act(agent).finally(() => agent.close());
+}
+
+function unreachable(error: unknown): Extract<DrainResult, { kind: 'blocked' }> {
+  if (error instanceof Fault && error.kind === 'unknownMethod')
+    return blocked('the running agent is older than this command', 'systemctl restart etcd-agent');
+  if (!(error instanceof DialError || error instanceof LinkError || error instanceof Fault)) throw error;
+  return blocked(`the agent on this host does not respond (${error.message})`, 'systemctl status etcd-agent');
+}
