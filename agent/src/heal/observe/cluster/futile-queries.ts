@@ -17,6 +17,7 @@ export class FutileQueries {
   private readonly listeners = new Set<() => void>();
   private readonly views = new Map<string, PeerView>();
   private readonly statuses = new Map<string, MemberStatus>();
+  private readonly failed = { agent: new Set<string>(), etcd: new Set<string>() };
 
   /** @param respondedMs when each node last responded, even too late. It outlasts this observation. */
   constructor(
@@ -34,6 +35,12 @@ export class FutileQueries {
   noteStatus(node: string, status: MemberStatus): void {
     this.statuses.set(node, status);
     this.noteResponse(node);
+  }
+
+  /** A host that shuts down refuses connections seconds before the other agents' polls report it. */
+  noteFailure(target: Target, node: string): void {
+    this.failed[target].add(node);
+    for (const listener of this.listeners) listener();
   }
 
   /** Returns the result of `query`, or of `giveUp` if the query is futile. The query then runs out in the background. */
@@ -74,8 +81,9 @@ export class FutileQueries {
 
   /** A leader needs up to two election timeouts to notice this. */
   private lostQuorum(): string | undefined {
-    const { others } = this;
-    const present = others.filter((node) => this.absence(node) === undefined).length;
+    const { others, failed } = this;
+    const hasLeft = (node: string): boolean => failed.agent.has(node) && failed.etcd.has(node);
+    const present = others.filter((node) => this.absence(node) === undefined && !hasLeft(node)).length;
     return present < others.length && present < quorum(others.length + 1)
       ? 'too few members are running'
       : undefined;

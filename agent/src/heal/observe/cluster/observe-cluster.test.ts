@@ -98,6 +98,21 @@ test.each([
   expect(await futile.race('etcd', 'b', setImmediate('awaited'), () => 'abandoned')).toBe(expected);
 });
 
+test.each([
+  [['agent', 'etcd'], 'abandoned'],
+  [['agent'], 'awaited'],
+  [['etcd'], 'awaited'],
+] as const)(
+  "if host c has just refused the connections to its %s, a leader's read is %s",
+  async (targets, expected) => {
+    const futile = new FutileQueries({ ...systemClock, sleep: async () => {} }, new Map(), ['b', 'c']);
+    futile.noteStatus('b', new FakeCluster().observation().endpoints[0]!.status!);
+    const read = futile.race('etcd', 'b', setImmediate('awaited'), () => 'abandoned');
+    for (const target of targets) futile.noteFailure(target, 'c');
+    expect(await read).toBe(expected);
+  },
+);
+
 test('one failing member does not hide an alarm', async () => {
   const etcd = new FakeCluster();
   etcd.alarms = [{ type: 'CORRUPT', memberId: etcd.leader }];

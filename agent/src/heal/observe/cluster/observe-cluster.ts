@@ -106,6 +106,7 @@ export function observePeers(
       futile?.noteView(peer.name, view);
       return { node: peer.name, kind: 'up', view, tookMs };
     } catch (error) {
+      futile?.noteFailure('agent', peer.name);
       return { node: peer.name, kind: 'silent', why: (error as Error).message };
     }
   };
@@ -187,6 +188,7 @@ async function observeEndpoint(
       if (!(error instanceof EtcdError)) throw error;
       refused ||= error.kind === 'permissionDenied';
       timedOut ||= error.kind === 'deadline';
+      if (error.kind === 'unreachable') futile?.noteFailure('etcd', node);
       failures.add(shortened(error.reason));
       return undefined;
     }
