@@ -22,6 +22,7 @@ import { refreshUnit } from './member/service/etcd-unit.js';
 import { startReconciler } from './reconciler/reconciler.js';
 import { watchForRemoval } from './reconciler/retirement/removal-watch.js';
 import type { LoopHeartbeat } from './reconciler/watchdog/stalled-loops.js';
+import { ClusterOutageWatch } from './report/outages/cluster-outage-watch.js';
 import { OutageRecorder } from './report/outages/outage-recorder.js';
 import type { ManagedFiles } from './report/rewrites/managed-files.js';
 import { startReports } from './report/start-reports.js';
@@ -64,6 +65,7 @@ export async function startAgent(
 
   const reconciler = await startReconciler(host, identity);
   const outages = await OutageRecorder.start(host, reconciler.healer);
+  const clusterOutages = await ClusterOutageWatch.open(host, outages);
   const snapshotDirectory = new SnapshotDirectoryWatch(host, reconciler.healer);
   snapshotDirectory.onSpec(spec);
   setFileGate(snapshotDirectory.gate);
@@ -90,6 +92,7 @@ export async function startAgent(
     identity,
     reconciler,
     outages,
+    clusterOutages,
     backups: backups.parts,
     reportClone,
     onAssessment: (assessment) => drains.follow(assessment),

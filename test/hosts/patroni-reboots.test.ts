@@ -2,18 +2,16 @@
  * Reboots the three etcd hosts in turn, each as soon as the previous one answers SSH, while Patroni runs a primary and a
  * replica on two other hosts. Patroni has its default timeouts and no `failsafe_mode`. The tests run in order.
  */
-import { cpSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { HostsWorld } from '../worlds/hosts/hosts-world.js';
-import { agentFromPackage, type LabHost } from './lab/host.js';
+import { agentFromPackage } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { eventsSince, initCoordinatorWith, startAgents } from './lab/operator.js';
-import { checkoutDir, fiveHostNames, hostNames, runDir } from './lab/paths.js';
+import { fiveHostNames, hostNames } from './lab/paths.js';
 import { PatroniHosts } from './lab/patroni-hosts.js';
+import { setUpWithoutFailsafe } from './lab/patroni-setup.js';
 import { rebootInTurn, rebootOrder } from './lab/reboot-round.js';
-import { replayShellBlock } from './lab/replay.js';
 import { enableSshd } from './lab/ssh.js';
 
 /** Long enough that Patroni demotes its primary if a member waits for the host that is off. */
@@ -42,14 +40,7 @@ function defineTests(lab: Lab): void {
     await Promise.all(members.map(enableSshd));
     world = new HostsWorld(lab, members);
     await world.waitUntilHealthy();
-    const out = join(runDir, 'db1');
-    const { stdout } = await lab.expect(0, 'certs', 'client', 'db1', '--for', 'patroni', '--out', out);
-    for (const host of database.hosts) {
-      cpSync(out, host.path('/root/db1'), { recursive: true });
-      host.write('/root/db1.yml', stdout);
-      await replayShellBlock(host, patroniSetup(host));
-      await database.waitForLog(host, /INFO: no action/);
-    }
+    await setUpWithoutFailsafe(lab, database);
     expect(await database.shell('patronictl show-config')).toContain('failsafe_mode: false');
     await database.waitForLog(database.replica, /started streaming WAL/);
     await database.startWrites();
@@ -73,14 +64,4 @@ function defineTests(lab: Lab): void {
       await database.expectUndisturbed();
     },
   );
-}
-
-/** Returns the guide's commands for a database host, without `failsafe_mode`, which would hide an etcd outage. */
-function patroniSetup({ address }: LabHost): string {
-  const guide = readFileSync(join(checkoutDir, 'docs/guides/patroni.md'), 'utf8');
-  const commands = /^address=[\s\S]*?(?=^```$)/m.exec(guide)?.[0] ?? '';
-  return commands
-    .replace('10.0.0.2', address)
-    .replace('10.0.0.0', address.replace(/\d+$/, '0'))
-    .replace('failsafe_mode: true', 'failsafe_mode: false');
 }

@@ -92,7 +92,16 @@ withAgentsOf('4f304201', () => {
   );
 });
 
-for (const commit of ['dca79950', '1c4d302b', '289817c6', '49b20a35'])
+withAgentsOf('9e698696', () => {
+  test('a drain waits for the older agents, and names the upgrade', async () => {
+    const { code, stderr } = await cluster.node('etcd2').agentCommand(['drain', '--wait', '15s']);
+    expect(stderr).toContain('is too old to respect a drain; nothing is reserved');
+    expect(stderr).toContain('next: coordinator install --package FILE etcd');
+    expect(code).toBe(6);
+  });
+});
+
+for (const commit of ['9e698696', 'dca79950', '1c4d302b', '289817c6', '49b20a35'])
   withAgentsOf(commit, () => {
     test('a settings change restarts the members of older and current agents', async () => {
       const pids = cluster.etcdPids();

@@ -53,7 +53,7 @@ export const installableTools = {
   kubectl: fromConda(`kubernetes-client=${kubernetesVersion}`, 'kubectl', kubectl, '--help'),
   kubeadm: fromConda(`kubernetes-node=${kubernetesVersion}`, 'kubeadm', kubeadmBinary, 'version'),
   prometheus: {
-    files: [prometheusBinary('promtool')],
+    files: [prometheusBinary('promtool'), prometheusBinary('prometheus-alertmanager')],
     requires: 'apt and a Debian mirror',
     install: () => import('../worlds/prometheus/install.js'),
   },

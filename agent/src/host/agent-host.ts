@@ -118,7 +118,7 @@ export interface PeerLinks {
   /** Fetches the state of the peer's log archive. Rejects if the peer is too old to provide it. */
   archive(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<ArchiveStatus | null>;
   /** Calls a method whose result needs no conversion. Rejects with the peer's Fault, also if it is too old. */
-  call<M extends 'peer.drain' | 'peer.claimDrain' | 'peer.endDrain'>(
+  call<M extends 'peer.drain' | 'peer.claimDrain' | 'peer.endDrain' | 'peer.outages'>(
     peer: AgentSpecEntry,
     self: StoredIdentity,
     method: M,

@@ -212,6 +212,7 @@ export function agentPaths(config: AgentConfig) {
     diskRollback: state('disk-rollback.json'),
     dispute: state('dispute.json'),
     outages: state('outages.json'),
+    clusterOutages: state('cluster-outages.json'),
     /** The drain of this node or of another. */
     drain: state('drain.json'),
     /** The coordinator's encrypted state, and the versions of its current and previous contents. */

@@ -11,6 +11,7 @@ import { watchCompaction } from './compaction/compaction-watch.js';
 import { checkDatabaseLock } from './database-lock/check-database-lock.js';
 import { MetricsEndpoint } from './metrics/endpoint.js';
 import { PlannedChanges } from './metrics/planned-changes.js';
+import type { ClusterOutageWatch } from './outages/cluster-outage-watch.js';
 import type { OutageRecorder } from './outages/outage-recorder.js';
 import { watchOutages } from './outages/repeated-outages.js';
 import type { ManagedFiles } from './rewrites/managed-files.js';
@@ -26,6 +27,7 @@ interface ReportSources {
   readonly identity: () => StoredIdentity | undefined;
   readonly reconciler: Reconciler;
   readonly outages: OutageRecorder;
+  readonly clusterOutages: ClusterOutageWatch;
   readonly backups: Backups['parts'];
   readonly reportClone: ConstructorParameters<typeof CloneWatch>[2];
   /** Called after the reports have seen the assessment. */
@@ -35,7 +37,16 @@ interface ReportSources {
 /** `close` omits `rewrites`, which must outlast the reconciler's writes. */
 export function startReports(
   host: AgentHost & { readonly managed: ManagedFiles },
-  { startedAt, identity, reconciler, outages, backups, reportClone, onAssessment }: ReportSources,
+  {
+    startedAt,
+    identity,
+    reconciler,
+    outages,
+    clusterOutages,
+    backups,
+    reportClone,
+    onAssessment,
+  }: ReportSources,
 ) {
   const { healer } = reconciler;
   const certificates = new CertificateWatch(host, healer.events);
@@ -55,6 +66,7 @@ export function startReports(
   const checkCompaction = watchCompaction(healer.conditions);
   healer.onAssessment = (assessment) => {
     outages.add(assessment);
+    void clusterOutages.check(assessment);
     checkOutages(assessment);
     void checkCompaction(assessment);
     void checkDatabaseLock(host, healer.conditions, assessment);
@@ -64,9 +76,17 @@ export function startReports(
   const { schedule, uploader, keyHistory } = backups;
   const watched = { reconciler, schedule, uploader, archiver: keyHistory.archiver };
   const findings = problemObserver(host, { ...watched, clones, isChanging });
-  const notifier = new WebhookNotifier(host, { events: healer.events, deliver: deliverWebhook, findings });
+  const notifier = new WebhookNotifier(host, {
+    events: healer.events,
+    deliver: deliverWebhook,
+    findings,
+    clusterOutages,
+  });
   notifier.refresh();
-  const metrics = new MetricsEndpoint({ ...watched, host, startedAt, plannedChanges }, identity);
+  const metrics = new MetricsEndpoint(
+    { ...watched, host, startedAt, plannedChanges, clusterOutages },
+    identity,
+  );
   const activity = new ActivityReport(host, reconciler, identity, () =>
     healer.conditions.durations(plannedChanges.unchangedMs()),
   );

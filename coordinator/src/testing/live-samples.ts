@@ -1,5 +1,14 @@
 /** Sample documents for tests of the web UI and `status --watch`. */
-import { commandAction, conditional, problemOf, taskAction, waitAction } from '@etcd-agent/protocol';
+
+import type { Outage } from '@etcd-agent/protocol';
+import {
+  commandAction,
+  conditional,
+  outageRow,
+  problemOf,
+  taskAction,
+  waitAction,
+} from '@etcd-agent/protocol';
 import type {
   LiveCluster,
   LiveLink,
@@ -8,8 +17,6 @@ import type {
   TimelineEntry,
 } from '../cluster/live/document.js';
 import { outageEntry } from '../cluster/live/timeline.js';
-import type { Outage } from '../cluster/outages/merge-outages.js';
-import { outageRow } from '../cluster/outages/outage-text.js';
 
 const nowMs = Date.parse('2026-03-02T09:30:00.000Z');
 const ago = (seconds: number): string => new Date(nowMs - seconds * 1000).toISOString();
@@ -184,7 +191,7 @@ export const liveSamples = {
         severity: 'note',
         cause: 'the cluster did not serve for 14 to 20 s at about 2026-03-02 03:12:40 UTC (6h ago)',
         consequence: 'The disk stalled on etcd1, etcd2, etcd3',
-        detail: 'the worst of 2 unplanned outages in the last 24 hours',
+        detail: 'in the last 24 hours, the cluster had 1 unplanned outage, and single members had 1',
         actions: [taskAction([], 'check the storage, and any backup or snapshot that ran at that time')],
       }),
     ],

@@ -78,6 +78,17 @@ export {
   type MembershipReport,
   membershipMethods,
 } from './methods.js';
+export { endOf } from './outages/member-outages.js';
+export { affects, mergeOutages, type Outage } from './outages/merge-outages.js';
+export {
+  damagedLogText,
+  type OutageRow,
+  outageCauseText,
+  outageEffectText,
+  outageEventKind,
+  outageRow,
+  utcText,
+} from './outages/outage-text.js';
 export {
   type Action,
   type Actions,
@@ -223,6 +234,7 @@ export type {
   ServiceStateView,
 } from './schemas/member/node-observation.js';
 export {
+  cleanShutdownDetail,
   type OutageBounds,
   type OutageCause,
   type OutageReport,

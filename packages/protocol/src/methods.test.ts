@@ -146,6 +146,7 @@ describe("the agent's RPC methods", () => {
       'peer.logEntry': 'peer',
       'peer.reportClone': 'peer',
       'peer.claimTransfer': 'peer',
+      'peer.outages': 'peer',
       'peer.drain': 'coordinator peer',
       'peer.claimDrain': 'peer',
       'peer.endDrain': 'peer',
@@ -202,6 +203,7 @@ describe('unknown fields in a result', () => {
     'load.reads',
     'load.writes',
     'outages.list',
+    'peer.outages',
   ];
   const results = Object.entries({ ...agentMethods, ...enrolmentMethods, ...membershipMethods }).map(
     ([method, { result }]) => {

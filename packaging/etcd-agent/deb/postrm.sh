@@ -3,9 +3,9 @@ set -e
 # Deletes the agent's own files by name, because others may keep files in the same directory.
 remove_state() (
     cd "$1"
-    for name in backup-owner data-dir dependent-units disk-rollback dispute healing identity 'identity.previous-*' independence \
-        lost-writes member-spec new-coordinator outages package-install pending-enrolment positions process repair \
-        replaced-backups retirement scrub snapshot-directories snapshot-history snapshot-mount trial \
+    for name in backup-owner cluster-outages data-dir dependent-units disk-rollback dispute drain healing identity \
+        'identity.previous-*' independence lost-writes member-spec new-coordinator outages package-install pending-enrolment \
+        positions process repair replaced-backups retirement scrub snapshot-directories snapshot-history snapshot-mount trial \
         undecided-snapshots uploads webhook written-files zeroed-values; do
         rm -f -- $name.json $name.json.damaged*
     done

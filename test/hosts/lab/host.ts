@@ -256,8 +256,9 @@ export class LabHost {
   }
 
   /** Boots the host again after it has started a reboot, which makes systemd-nspawn exit. */
-  async completeReboot(): Promise<void> {
+  async completeReboot(offMs = 0): Promise<void> {
     await this.waitForPowerOff();
+    await new Promise((resolve) => setTimeout(resolve, offMs));
     await this.boot();
   }
 

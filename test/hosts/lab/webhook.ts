@@ -7,7 +7,7 @@ import { listenOnFreePort, selfSignedCertificate } from '../../support/s3-fault-
 import { runDir, subnet } from './paths.js';
 import { relayIntoLab } from './relay.js';
 
-type Notification = Readonly<Record<'key' | 'event' | 'status' | 'summary', string>>;
+type Notification = Readonly<Record<'key' | 'event' | 'status' | 'summary' | 'detail', string>>;
 
 export class WebhookReceiver {
   /** The `webhook` section of the topology. */

@@ -1,17 +1,20 @@
-/** Debian's Prometheus and promtool, which `npm run test:all` unpacks into .cache. */
+/** Debian's Prometheus, promtool and Alertmanager, which `npm run test:all` unpacks into .cache. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describeOutcome, type RunOptions, repoRoot, runProgram } from '../../support/programs.js';
 
 export const prometheusHome = join(repoRoot, '.cache', 'prometheus');
 
-export function prometheusBinary(name: 'prometheus' | 'promtool', home = prometheusHome): string {
+export function prometheusBinary(
+  name: 'prometheus' | 'promtool' | 'prometheus-alertmanager',
+  home = prometheusHome,
+): string {
   return join(home, 'usr', 'bin', name);
 }
 
 /** The reason why the Prometheus tests cannot run on this machine, if there is one. */
 export function prometheusUnavailable(): string | undefined {
-  return existsSync(prometheusBinary('promtool'))
+  return existsSync(prometheusBinary('prometheus-alertmanager'))
     ? undefined
     : 'Prometheus is not installed; npm run test:all needs apt and a Debian mirror for that';
 }

@@ -21,9 +21,9 @@ async function installPrometheus(): Promise<void> {
   if (uri === undefined) throw new Error('this machine has no Debian mirror');
   const debian = await openPackages([{ keyrings: [], ...own, uri, suite, components: ['main'] }]);
   try {
-    const files: string = await debian.unpack(suite, ['prometheus', 'promtool']);
-    for (const name of ['prometheus', 'promtool'] as const)
-      execFileSync(prometheusBinary(name, files), ['--version'], { stdio: 'pipe' });
+    const names = ['prometheus', 'promtool', 'prometheus-alertmanager'] as const;
+    const files: string = await debian.unpack(suite, names);
+    for (const name of names) execFileSync(prometheusBinary(name, files), ['--version'], { stdio: 'pipe' });
     rmSync(prometheusHome, { recursive: true, force: true });
     renameSync(files, prometheusHome);
   } finally {

@@ -42,6 +42,7 @@ export function statusDocument(facts: StatusFacts) {
     cluster,
     action: activity?.action ?? null,
     pausedUntil: activity?.pausedUntil ?? null,
+    drain: facts.drain ?? null,
     waiting: activity?.waiting.map(({ rule, reason }) => ({ rule, reason })) ?? null,
     certificates,
     problems: [

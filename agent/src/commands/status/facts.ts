@@ -39,6 +39,7 @@ export interface StatusFacts {
   readonly startBlocked: string | undefined;
   /** Whether etcd runs on a disk that no agent has verified since the host booted. */
   readonly isUnverified: boolean;
+  readonly drain?: { readonly node: string; readonly until: string } | undefined;
   readonly etcdctl: EtcdctlFacts | undefined;
   readonly configProblems: readonly string[];
   readonly stateProblems: readonly {

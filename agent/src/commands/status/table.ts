@@ -78,10 +78,11 @@ function clusterLines({ health, healthy, voters, alarms, members }: ClusterHealt
   ];
 }
 
-function healingLines({ action, pausedUntil }: StatusDocument): string[] {
+function healingLines({ action, pausedUntil, drain }: StatusDocument): string[] {
   return [
     ...(action === null ? [] : [action]),
     ...(pausedUntil === null ? [] : [`paused until ${pausedUntil}`]),
+    ...(drain === null ? [] : [`${drain.node} is drained until ${drain.until}`]),
   ];
 }
 

@@ -17,6 +17,7 @@ import type { MetricsTarget } from '../../member/metrics-connection.js';
 import { pendingRestart } from '../../member/service/pending-restart.js';
 import type { Reconciler } from '../../reconciler/reconciler.js';
 import { version } from '../../version.js';
+import type { ClusterOutageWatch } from '../outages/cluster-outage-watch.js';
 import { boundedRead } from './bounded-read.js';
 import { type MetricInputs, monitoredVolumes } from './families/metric-inputs.js';
 import type { PlannedChanges } from './planned-changes.js';
@@ -30,6 +31,7 @@ export interface MetricSources {
   readonly uploader: Pick<Uploader, 'status'>;
   readonly archiver: Pick<Archiver, 'status'>;
   readonly plannedChanges: PlannedChanges;
+  readonly clusterOutages: Pick<ClusterOutageWatch, 'outages'>;
 }
 
 export interface MetricsCollector {
@@ -123,6 +125,8 @@ export function openMetricsCollector(sources: MetricSources): MetricsCollector {
         counters,
         pause,
         isChangePlanned: plannedChanges.isActive(),
+        drain: healer.drain.current(),
+        lastOutage: sources.clusterOutages.outages.at(-1),
         isDefragmenting: healer.maintenance.isDefragmenting,
         archive: sources.archiver.status() ?? undefined,
         snapshot: {

@@ -5,6 +5,7 @@
 import { uptime } from 'node:os';
 import { processIdentity } from '@etcd-agent/platform';
 import {
+  type OutageCause,
   type OutageReport,
   outageLengthText,
   outageReportRule,
@@ -20,6 +21,7 @@ import type { ObservedState } from '../../heal/plan/observed-state.js';
 import type { HealStep } from '../../heal/plan/step.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { StateFile } from '../../host/state/state-file.js';
+import { mayBeClusterOutage } from './plan/cluster-outages.js';
 import { evidenceOfReport, reportOfEvidence } from './plan/outage-evidence.js';
 import { ownSample, type Probe, peerProbes } from './plan/outage-sample.js';
 import { type Interval, OwnOutages } from './plan/own-outages.js';
@@ -32,6 +34,9 @@ import { StallSampler, stallSampleMs } from './stall-sampler.js';
 const warmUpMs = 10_000;
 const transferSteps: readonly HealStep['kind'][] = ['moveLeader', 'handOver', 'transferLeadership'];
 const transferMsMax = 10_000;
+const recheckedMs = 10 * 60_000;
+/** The ways in which a drained node can be absent. A crash or a stalled disk is never planned. */
+const drainCauses: readonly OutageCause[] = ['reboot', 'stopped', 'unreachable'];
 
 const outageMemorySchema: z.ZodType<OutageMemory> = z.object({
   bootId: z.string(),
@@ -41,6 +46,8 @@ const outageMemorySchema: z.ZodType<OutageMemory> = z.object({
 });
 
 export class OutageRecorder {
+  /** The local member's finished outages that `ClusterOutageWatch` has yet to compare with the other agents' reports. */
+  readonly suspected: OutageReport[] = [];
   /** Not a `Loop`, whose abortable sleep is too costly to repeat every second in an idle agent. */
   private readonly stallTimer = setInterval(() => this.sampleStalls(), stallSampleMs).unref();
   private readonly stalls = new StallSampler();
@@ -70,7 +77,10 @@ export class OutageRecorder {
       onDamage: 'absent',
       onReadError: 'absent',
     });
-    return new OutageRecorder(host, healer, file, await readBoot(host), await file.read());
+    const recorder = new OutageRecorder(host, healer, file, await readBoot(host), await file.read());
+    // The previous agent process may have stopped before the comparison.
+    recorder.suspected.push(...recorder.list(recheckedMs).filter(mayBeClusterOutage));
+    return recorder;
   }
 
   async close(): Promise<void> {
@@ -203,28 +213,37 @@ export class OutageRecorder {
   }
 
   private record(interval: Interval | undefined): void {
-    if (interval !== undefined)
-      void this.healer.events.record(
-        'done',
-        outageReportRule,
-        messageOf(interval),
-        evidenceOfReport(this.reportOf(interval)),
-      );
+    if (interval === undefined) return;
+    const report = this.reportOf(interval);
+    if (mayBeClusterOutage(report)) this.suspected.push(report);
+    void this.healer.events.record('done', outageReportRule, messageOf(report), evidenceOfReport(report));
   }
 
   private openReports(): OutageReport[] {
-    return [this.own?.current() ?? [], this.peers.current()].flat().map((each) => this.reportOf(each));
+    return this.openIntervals().map((each) => this.reportOf(each));
   }
 
-  private reportOf(interval: Interval): OutageReport {
+  private openIntervals(): Interval[] {
+    return [this.own?.current() ?? [], this.peers.current()].flat();
+  }
+
+  private reportOf(interval: Interval, attributed = this.withDrain(interval)): OutageReport {
     const delays = interval.basis === 'own' ? this.delays.since(interval.servedMs) : [];
-    const report = { ...interval, voters: this.voters, ...(delays.length > 0 && { delays }) };
+    const report = { ...attributed, voters: this.voters, ...(delays.length > 0 && { delays }) };
     return shiftOutage(report, this.wallOffsetMs);
+  }
+
+  /** Decided for each report, because an absence that outlasts its drain is not planned. */
+  private withDrain(interval: Interval): Interval {
+    const { member, basis, cause, downMs, stillDownMs } = interval;
+    const isAbsence = basis === 'election' || drainCauses.includes(cause);
+    const isPlanned = isAbsence && this.healer.drain.covers(member, downMs, stillDownMs);
+    return isPlanned ? { ...interval, cause: 'planned', detail: `${member} was drained` } : interval;
   }
 
   /** Writes only if an outage has begun, ended or been explained. The polls never wait for the write. */
   private save(stop?: OutageMemory['stop']): void {
-    const open = this.openReports();
+    const open = this.openIntervals().map((each) => this.reportOf(each, each));
     const servedMs = this.own?.servedMs && this.own.servedMs + this.wallOffsetMs;
     const outages = JSON.stringify([
       servedMs === undefined,

@@ -13,7 +13,7 @@ export function watchOutages(
 ): (assessment: HealAssessment) => void {
   let histories = new Map<string, OutageHistory>();
   return ({ observation, observed }) => {
-    const { localNode, peers, pause } = observed;
+    const { localNode, peers, pause, drain } = observed;
     const poll = {
       observed,
       responding: observation.endpoints.flatMap(({ node, status }) =>
@@ -27,7 +27,10 @@ export function watchOutages(
     for (const peer of peers) {
       if (localNode.removedBy !== undefined || localNode.removed.includes(peer.node)) continue;
       const before = previous.get(peer.node) ?? noOutages;
-      histories.set(peer.node, countOutages(before, peer, poll));
+      histories.set(
+        peer.node,
+        countOutages(before, peer, { ...poll, isPlanned: poll.isPlanned || drain?.node === peer.node }),
+      );
     }
     const repeated = [...histories].filter(([, { isRepeated }]) => isRepeated).slice(0, nodesMax);
     if (repeated.length === 0) return healer.conditions.clear('repeatedOutages');

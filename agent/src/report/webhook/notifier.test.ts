@@ -10,6 +10,7 @@ import type { WebhookConfig, WebhookDeliveryResult } from '@etcd-agent/protocol'
 import { problemTypes } from '@etcd-agent/protocol';
 import { assert, beforeEach, expect, onTestFinished, test } from 'vitest';
 import type { PeerDeliveries } from '../../host/agent-host.js';
+import type { ClusterOutage } from '../outages/plan/cluster-outages.js';
 import type { WebhookDeliveryJob } from './delivery-job.js';
 import { type NotifierHost, WebhookNotifier } from './notifier.js';
 import type { ProblemChecks } from './plan/problems.js';
@@ -64,6 +65,7 @@ function setUp(node = 'a', cluster = new Map<string, { query(): PeerDeliveries }
     webhook: config.settings as WebhookConfig['settings'] | undefined,
     history: [repair('old')],
     findings: none,
+    outages: [] as ClusterOutage[],
     isDiskFull: false,
     isIsolated: false,
     isRetired: false,
@@ -77,6 +79,7 @@ function setUp(node = 'a', cluster = new Map<string, { query(): PeerDeliveries }
     files: [join(keysDir, 'webhook.json'), join(stateDir, 'webhook.json')],
     async start(given?: WebhookConfig) {
       const notifier = new WebhookNotifier(host, {
+        clusterOutages: world,
         events: {
           record: async (kind, _rule, _text, evidence) => void world.events.push(`${kind} ${evidence?.kind}`),
         },
@@ -327,3 +330,26 @@ test.each([false, true])(
     expect(world.delivered).toEqual(['firing prod/quorumLost', 'resolved prod/quorumLost']);
   },
 );
+
+test('an outage that all agents have found is posted once, and not again after a restart', async () => {
+  const cluster = new Map();
+  const worlds = ['a', 'b', 'c'].map((node) => setUp(node, cluster));
+  const notifiers = await Promise.all(worlds.map((world) => world.start(config)));
+  const delivered = () => worlds.flatMap((world) => world.delivered);
+  for (const id of ['a-1', 'a-2']) {
+    const outage = {
+      id,
+      endMs: clock.now().getTime(),
+      maxMs: 40_000,
+      cause: 'paused',
+      summary: '',
+      detail: '',
+    } as const;
+    for (const world of worlds) world.outages.push(outage);
+    await clock.sleep(30_000);
+  }
+  await Promise.all(notifiers.map((notifier) => notifier.close()));
+  await Promise.all(worlds.map((world) => world.start()));
+  await clock.sleep(30_000);
+  expect(delivered().sort()).toEqual(['info prod/clusterOutage/a-1', 'info prod/clusterOutage/a-2']);
+});

@@ -20,9 +20,10 @@ import type { AgentHost, PeerDeliveries } from '../../host/agent-host.js';
 import { Loop } from '../../host/loop.js';
 import { Mutex } from '../../host/mutex.js';
 import { StateFile } from '../../host/state/state-file.js';
+import type { ClusterOutageWatch } from '../outages/cluster-outage-watch.js';
 import { type OutboxDependencies, WebhookOutbox, type WebhookState, webhookStateSchema } from './outbox.js';
 import { type WebhookSender, webhookTestNotice } from './plan/notice.js';
-import { planNotices, repairNotices } from './plan/plan-notices.js';
+import { outageNotices, planNotices, repairNotices } from './plan/plan-notices.js';
 import type { ProblemChecks } from './plan/problems.js';
 
 const checkMsMax = 5_000;
@@ -37,6 +38,7 @@ export type NotifierHost = Pick<AgentHost, 'files' | 'paths' | 'store' | 'heal' 
 interface NotifierDependencies extends Pick<OutboxDependencies, 'events' | 'deliver'> {
   /** Returns undefined if the agent has no recent observation. */
   findings(): Promise<ProblemChecks | undefined>;
+  readonly clusterOutages: Pick<ClusterOutageWatch, 'outages'>;
 }
 
 interface Session {
@@ -151,7 +153,7 @@ export class WebhookNotifier {
     const { clock, log, heal } = this.host;
     const sender = { cluster: spec.cluster.name, reporter: spec.node };
     const stored = await this.stateFile.read();
-    const announced = (await heal.read()).history.map(({ newMemberId }) => newMemberId);
+    const announced = announcedIds((await heal.read()).history, this.parts.clusterOutages.outages);
     const outbox = new WebhookOutbox(
       {
         ...this.parts,
@@ -243,17 +245,26 @@ export class WebhookNotifier {
       startedMs: Date.parse(each.startedAt),
       finishedMs: Date.parse(each.endedAt),
     }));
+    const { outages } = this.parts.clusterOutages;
     const notices = [
       ...repairNotices(repairs, outbox.state.announced, { cluster, node: spec.node }),
       ...planned.notices,
+      ...outageNotices(outages, outbox.state.announced, cluster),
     ];
     if (notices.length > 0)
       await outbox.add(notices, {
         firing: [...planned.firing],
-        announced: history.map(({ newMemberId }) => newMemberId),
+        announced: announcedIds(history, outages),
       });
     return Math.min(checkMsMax, delayMs / checksPerDelay);
   }
+}
+
+function announcedIds(
+  repairs: readonly { readonly newMemberId: string }[],
+  outages: readonly { readonly id: string }[],
+): string[] {
+  return [...repairs.map(({ newMemberId }) => newMemberId), ...outages.map(({ id }) => id)];
 }
 
 function digestOf(config: WebhookConfig): string {

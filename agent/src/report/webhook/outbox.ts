@@ -30,7 +30,7 @@ const noticeSchema: z.ZodType<WebhookNotice> = z.strictObject({
 
 export const webhookStateSchema = z.strictObject({
   firing: z.array(noticeSchema),
-  /** The new member IDs of the repairs that have been queued, or that predate the webhook. */
+  /** The IDs of the outages and the repaired members that have been queued, or that predate the webhook. */
   announced: z.array(z.string()),
   queue: z.array(noticeSchema),
   failure: webhookStatusSchema.shape.failure,

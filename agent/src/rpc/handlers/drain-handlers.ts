@@ -10,7 +10,13 @@ type DrainMethods = Pick<
 export const drainHandlers: RpcHandlers<DrainMethods, RpcCallContext> = {
   async 'peer.drain'(_params, { reconciler }) {
     const drain = reconciler.healer.drain.current();
-    return { drain: drain === undefined ? null : { node: drain.node, remainingMs: drain.remainingMs } };
+    if (drain === undefined) return { drain: null, blocksChanges: false };
+    const cluster = reconciler.healer.lastAssessment()?.observed.cluster;
+    const blocksChanges =
+      cluster?.kind === 'known' &&
+      cluster.alarms.length === 0 &&
+      cluster.healthy.length === cluster.members.length;
+    return { drain: { node: drain.node, remainingMs: drain.remainingMs }, blocksChanges };
   },
 
   'peer.claimDrain': async ({ forMs }, { drains, caller }) => ({

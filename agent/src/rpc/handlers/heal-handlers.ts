@@ -32,6 +32,7 @@ type HealMethods = Pick<
   | 'peer.witness'
   | 'peer.lastQuorum'
   | 'peer.logEntry'
+  | 'peer.outages'
   | 'peer.reportClone'
   | 'heal.status'
   | 'heal.dispute'
@@ -146,6 +147,11 @@ export const healHandlers: RpcHandlers<HealMethods, RpcCallContext> = {
     const damagedLines = reconciler.healer.events.damagedLines(host.clock.now().getTime() - forMs);
     return { reports: outages.list(forMs), ...(damagedLines > 0 && { damagedLines }) };
   },
+
+  'peer.outages': async ({ forMs }, { host, outages }) => ({
+    reports: outages.list(forMs),
+    nowMs: host.clock.now().getTime(),
+  }),
 
   async 'outages.expect'({ what, forMs }, { outages }) {
     outages.expect(what, forMs);

@@ -1,12 +1,18 @@
 /** Selects the parts of a diagnosis that concern one node. This module has no side effects. */
 
-import { formatSlowness, type HealStatus, type MemberLatency, type Problem } from '@etcd-agent/protocol';
+import {
+  affects,
+  formatSlowness,
+  type HealStatus,
+  type MemberLatency,
+  outageRow,
+  type Problem,
+  utcText,
+} from '@etcd-agent/protocol';
 import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { ageText } from '../../base/durations.js';
 import type { RefusedRequests } from '../../cluster/members/refused-requests.js';
-import { affects } from '../../cluster/outages/merge-outages.js';
-import { outageRow, utcText } from '../../cluster/outages/outage-text.js';
 import { namesOf } from '../../cluster/status/cluster-summary.js';
 import type { Diagnosis } from '../../cluster/status/diagnose.js';
 import { postponedHealingText, repairProgressText } from '../../cluster/status/healing-text.js';

@@ -24,4 +24,6 @@ it.each(rules)('$alert links to a section with its severity, its delay and valid
   );
   expect(commands).not.toEqual([]);
   expect(commands.flatMap((line) => commandUsageError(line) ?? [])).toEqual([]);
+  const first = /^ {4}(.*?)(?: +#.*)?$/m.exec(section)![1]!;
+  expect(rule.annotations.description).toContain(`run: ${first.replace('NODE', '{{ $labels.node }}')}\n`);
 });

@@ -1,10 +1,9 @@
 /** Converts the result of `status` to the document of the live views. This module has no side effects. */
 
 import { quorum } from '@etcd-agent/etcd';
-import { type HealStatus, type MemberLatency, needsOperator } from '@etcd-agent/protocol';
+import { type HealStatus, type MemberLatency, needsOperator, outageRow } from '@etcd-agent/protocol';
 import type { LiveAgentActivity, LiveCluster, LiveLink, LiveNode } from '../../cluster/live/document.js';
 import { findNetworkPartition, linkState } from '../../cluster/live/network.js';
-import { outageRow } from '../../cluster/outages/outage-text.js';
 import { isRestartPending, pendingRestartText } from '../../cluster/specs/plan/pending-restart.js';
 import type { Diagnosis } from '../../cluster/status/diagnose.js';
 import { repairProgressText } from '../../cluster/status/healing-text.js';

@@ -1,8 +1,7 @@
 /** Lays out a diagnosis as the JSON document of `status`. See docs/reference/status.md. */
 
-import { actionTexts, type Problem } from '@etcd-agent/protocol';
+import { actionTexts, outageRow, type Problem } from '@etcd-agent/protocol';
 import type { CommandView } from '../../base/view.js';
-import { outageRow } from '../../cluster/outages/outage-text.js';
 import { isPartlyAdopted } from '../../cluster/status/cluster-summary.js';
 import type { Diagnosis } from '../../cluster/status/diagnose.js';
 import { recentCrashes } from '../../cluster/status/findings/healing.js';
@@ -32,6 +31,7 @@ export function statusDocument(diagnosis: Diagnosis): NonNullable<CommandView['d
     adoption: record?.adoption ? { stage: record.adoption.stage, taken: record.adoption.taken } : null,
     accessDenied: waitsOf('accessDenied').map(({ node }) => node),
     pauses: healing.flatMap(({ node, pause }) => (pause === null ? [] : { node, ...pause })),
+    drain: diagnosis.drain,
     advice: adviceBySituation(diagnosis),
     sights: diagnosis.reachability,
     snapshots: diagnosis.snapshots,

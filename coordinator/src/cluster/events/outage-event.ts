@@ -1,6 +1,6 @@
 /** Presents a merged outage as a row of `events`. */
-import type { Outage } from '../outages/merge-outages.js';
-import { outageEventKind, outageRow } from '../outages/outage-text.js';
+import type { Outage } from '@etcd-agent/protocol';
+import { outageEventKind, outageRow } from '@etcd-agent/protocol';
 import type { NodeEvent } from './read-events.js';
 
 /** The row belongs to no agent's log, so its sequence number is 0. */

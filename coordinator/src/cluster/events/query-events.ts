@@ -1,13 +1,12 @@
 /** Reads or streams events from all agents and merges them in chronological order. */
 
+import { affects, endOf } from '@etcd-agent/protocol';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { collectAnswers } from '../agents/optional-query.js';
 import { queryAgents, withAgents } from '../agents/query-agents.js';
 import { connectToNode } from '../link/connect-node.js';
 import { toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
-import { endOf } from '../outages/member-outages.js';
-import { affects } from '../outages/merge-outages.js';
 import { type OutageHistory, readOutages, recentOutagesMs } from '../outages/read-outages.js';
 import { type Cluster, clusterLinkCredentials, nodeAddressOf, openCluster } from '../record/open-cluster.js';
 import { outageEvent } from './outage-event.js';

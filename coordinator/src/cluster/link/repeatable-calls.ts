@@ -116,6 +116,7 @@ const rules: { readonly [M in keyof AgentMethods]: Rule<M> } = {
   'peer.logEntry': 'readOnly',
   'peer.reportClone': 'idempotent',
   'peer.monitoring': 'readOnly',
+  'peer.outages': 'readOnly',
   'peer.snapshot': 'readOnly',
   'peer.view': 'readOnly',
   'peer.whoami': 'readOnly',

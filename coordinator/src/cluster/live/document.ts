@@ -3,8 +3,7 @@
  * that browser code can use it. Any string can contain text from the cluster and must be displayed as text. Times are
  * ISO 8601 instants on the coordinator's clock, and ages are relative to `observedAt`.
  */
-import type { Problem, Verdict } from '@etcd-agent/protocol';
-import type { OutageRow } from '../outages/outage-text.js';
+import type { OutageRow, Problem, Verdict } from '@etcd-agent/protocol';
 
 export interface LiveStatusDocument {
   /** When this document was sent. Subtract `observedAt` from this, not from the browser's clock, to get the age. */

@@ -1,9 +1,10 @@
 /** The state that makes repeated observations of one cluster cheap. Observations must not overlap. */
+
+import type { Outage } from '@etcd-agent/protocol';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import type { EndpointView } from '../members/probe-members.js';
 import { readRunningQuota } from '../members/running-quota.js';
-import type { Outage } from '../outages/merge-outages.js';
 import { type Cluster, type ClusterSession, readCluster } from '../record/open-cluster.js';
 import { AgentLinkPool } from './agent-links.js';
 import type { TimelineEntry } from './document.js';

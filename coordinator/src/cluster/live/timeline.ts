@@ -1,11 +1,11 @@
 /** Merges the agents' events and the commands in the audit log into one bounded list. */
 import { linuxFiles } from '@etcd-agent/platform';
+import type { Outage } from '@etcd-agent/protocol';
+import { outageEventKind, outageRow, utcText } from '@etcd-agent/protocol';
 import { type AuditRecord, parseAuditLog } from '../../store/audit/audit-log.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { readEventsAfter, readNewestEvents } from '../events/read-events.js';
 import { type NodeLink, significantOffsetMs } from '../link/dial-node.js';
-import type { Outage } from '../outages/merge-outages.js';
-import { outageEventKind, outageRow, utcText } from '../outages/outage-text.js';
 import type { TimelineEntry } from './document.js';
 import { liveStatusLimits } from './limits.js';
 import {

@@ -1,10 +1,16 @@
-import { type OutageCause, type OutageReport, type StartDelay, shiftOutage } from '@etcd-agent/protocol';
+import {
+  cleanShutdownDetail,
+  mergeOutages,
+  type OutageCause,
+  type OutageReport,
+  outageRow,
+  type StartDelay,
+  shiftOutage,
+} from '@etcd-agent/protocol';
 import { describe, expect, test } from 'vitest';
 import { problemsAffecting } from '../../cli/output/explain.js';
 import { outageEvent } from '../events/outage-event.js';
 import { diagnosisOf } from '../status/testing/staged.js';
-import { mergeOutages } from './merge-outages.js';
-import { outageRow } from './outage-text.js';
 
 /** The polls before and after are 3 s away. Without `until`, the outage continues. */
 function down(member: string, cause: OutageCause, from: number, until?: number, change = {}): OutageReport {
@@ -222,7 +228,39 @@ test("a row in events has flat evidence, as an agent's event does", () => {
   });
 });
 
+test.each([
+  ['before', 90],
+  ['after', 104],
+])('a host that fails %s a drained one goes down is the cause of the outage', (_, failedAt) => {
+  const rows = rowsOf({
+    n0: [down('n0', 'planned', 100, 160)],
+    n1: [down('n1', 'unknown', Math.max(100, failedAt), 160), missed('n2', failedAt)],
+  });
+  expect(rows).toContainEqual(
+    expect.objectContaining({ scope: 'cluster', cause: 'unreachable', causeNodes: ['n2'] }),
+  );
+});
+
+test('a reboot is called clean only if every host shut down cleanly', () => {
+  const clean = (member: string) => [down(member, 'reboot', 100, 160, { detail: cleanShutdownDetail })];
+  expect(textsOf({ n0: clean('n0') })).toEqual([
+    expect.stringMatching(/n0 rebooted after a clean shutdown$/),
+  ]);
+  expect(textsOf({ n0: clean('n0'), n1: [down('n1', 'reboot', 100, 160)] })).toEqual([
+    expect.stringMatching(/n0, n1 rebooted or lost power$/),
+  ]);
+});
+
 describe('the note in status', () => {
+  test("does not count members' outages as the cluster's", () => {
+    const [note] = withOutages({
+      n0: [down('n0', 'reboot', 100, 160), down('n0', 'reboot', 500, 560)],
+    }).problems;
+    expect(note?.detail).toBe(
+      'in the last 24 hours, the cluster had no unplanned outage, and single members had 2',
+    );
+  });
+
   const withOutages = (reports: Record<string, OutageReport[]>) =>
     diagnosisOf(
       Object.fromEntries(Object.entries(reports).map(([node, outages]) => [node, { report: { outages } }])),
@@ -241,7 +279,7 @@ describe('the note in status', () => {
           'the cluster did not serve for 14 to 20 s at about 1970-01-01 00:01:40 UTC',
         ),
         consequence: 'The disk stalled on n0, n1',
-        detail: expect.stringContaining('2 unplanned outages'),
+        detail: 'in the last 24 hours, the cluster had 1 unplanned outage, and single members had 1',
       },
     ]);
     expect(diagnosis.verdict).toEqual(diagnosisOf().verdict);

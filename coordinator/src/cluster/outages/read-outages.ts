@@ -1,12 +1,16 @@
 /** Fetches the agents' outage reports. */
 
-import { type OutageReport, shiftOutage } from '@etcd-agent/protocol';
+import {
+  damagedLogText,
+  mergeOutages,
+  type Outage,
+  type OutageReport,
+  shiftOutage,
+} from '@etcd-agent/protocol';
 import { queryOptional, unreadText } from '../agents/optional-query.js';
 import { connectToAgents } from '../agents/query-agents.js';
 import { type NodeLink, significantOffsetMs } from '../link/dial-node.js';
 import type { Cluster } from '../record/open-cluster.js';
-import { mergeOutages, type Outage } from './merge-outages.js';
-import { damagedLogText } from './outage-text.js';
 
 /** The period that `status`, `explain` and the page cover. */
 export const recentOutagesMs = 24 * 3_600_000;

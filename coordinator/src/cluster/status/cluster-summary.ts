@@ -2,10 +2,10 @@
 
 import { countVoters, type EtcdErrorKind, evaluateHealth, type VoterCounts } from '@etcd-agent/etcd';
 import type { HealStatus } from '@etcd-agent/protocol';
+import { mergeOutages, type Outage } from '@etcd-agent/protocol';
 import type { ExitCodeName } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { type EndpointView, memberConnectivity } from '../members/probe-members.js';
-import { mergeOutages, type Outage } from '../outages/merge-outages.js';
 import { type AlarmRow, alarmRows } from './alarms.js';
 import { type LogArchiveStatus, logArchiveStatus } from './backups/archived-log.js';
 import type { DiskBudgetRow } from './backups/disk-budgets.js';
@@ -76,6 +76,8 @@ export interface ClusterSummary {
   readonly diskBudgets: readonly DiskBudgetRow[];
   /** The last 24 hours, oldest first. */
   readonly outages: readonly Outage[];
+  /** The node whose host may be down on purpose. */
+  readonly drain: { readonly node: string; readonly until: string } | null;
   readonly hardening: readonly HardeningItem[];
 }
 
@@ -155,12 +157,23 @@ export function clusterSummary(facts: ClusterStatusInputs): ClusterSummary {
     certificates: certificateRows([...agents.certificates, ...facts.certificates], facts.at),
     trust,
     outages: mergeOutages(agents.reports),
+    drain: drainOf(reports, facts.at),
     hardening: isPartlyAdopted(record) ? [] : hardeningOf(facts),
   };
 }
 
 export function namesOf(nodes: readonly { readonly name: string }[]): string[] {
   return nodes.map(({ name }) => name);
+}
+
+/** A node's own agent knows first when its drain has ended. */
+function drainOf(reports: readonly AgentReport[], at: Date): ClusterSummary['drain'] {
+  const [drain] = reports
+    .flatMap((report) => report.drain ?? [])
+    .filter(({ node }) => !reports.some((report) => report.node === node && report.drain === null));
+  if (drain === undefined) return null;
+  const untilMs = Math.round((at.getTime() + drain.remainingMs) / 1_000) * 1_000;
+  return { node: drain.node, until: new Date(untilMs).toISOString() };
 }
 
 /** The manual's paging rule reads this list, so it covers every case in which a cluster with a quorum accepts no writes. */

@@ -201,6 +201,7 @@ function queryAgent(
     healing: optional('healing', () => call('heal.status', {})),
     waitDurations: optional('waitDurations', () => call('heal.durations', {})),
     latency: optional('latency', () => call('peer.latency', {})),
+    drain: optional('drain', async () => (await call('peer.drain', {})).drain),
     rewritten: optional('rewritten', () => call('files.rewritten', {})),
     outages: history.then((answer) => answer?.reports),
     damagedEventLines: history.then((answer) => answer?.damagedLines),

@@ -15,6 +15,7 @@ export const optionalFacts = {
   webhook: { subject: 'the state of the webhook', mayHideProblem: false },
   rewritten: { subject: 'the rewritten files', mayHideProblem: false },
   outages: { subject: 'the outages', mayHideProblem: false },
+  drain: { subject: 'the drain', mayHideProblem: false },
   rejected: { subject: 'the rejected clients', mayHideProblem: false },
   diskBudget: { subject: 'the disk budget', mayHideProblem: false },
   stateCopy: { subject: "the copy of the coordinator's state", mayHideProblem: false },

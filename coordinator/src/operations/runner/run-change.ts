@@ -27,6 +27,7 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { refuseDuringAdoption } from './adoption-gate.js';
 import type { Change, ChangeOutcome, ChangeOutline, ResourceScope, RunChangeOptions } from './change.js';
 import { isConfirmedByFlags, promptForConfirmation, requireSeparateConfirmation } from './confirm.js';
+import { refuseDuringDrain } from './drain-gate.js';
 
 export const nothingChangedNotice = 'nothing was changed';
 
@@ -189,7 +190,17 @@ class Run<O, P, R> implements ResourceScope {
     const observed = await this.change.observe(this);
     const plan = this.change.plan(observed);
     this.options.stage?.approve(plan, observed);
-    return { observed, plan, outline: this.change.outline(plan, observed) };
+    const outline = this.change.outline(plan, observed);
+    if (this.change.respectsDrain === true && outline.steps.length > 0 && outline.nodes?.length !== 0)
+      await this.refuseDuringDrain();
+    return { observed, plan, outline };
+  }
+
+  private async refuseDuringDrain(): Promise<void> {
+    if (this.connections !== undefined) return refuseDuringDrain(this.connections.links);
+    if ((await readClusterRecord(this.state)) === undefined) return;
+    const cluster = await readCluster(this.state);
+    await withAgents(cluster, cluster.nodeAddresses, ({ links }) => refuseDuringDrain(links));
   }
 
   private async dependentWarnings({ steps, nodes, removed = [] }: ChangeOutline): Promise<string[]> {

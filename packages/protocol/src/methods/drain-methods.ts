@@ -28,7 +28,11 @@ export const drainMethods = defineMethods({
   'peer.drain': {
     roles: ['coordinator', 'peer'],
     params: z.strictObject({}),
-    result: z.strictObject({ drain: drainSchema.nullable() }),
+    result: z.strictObject({
+      drain: drainSchema.nullable(),
+      /** Whether a rolling change must wait for it. False if a member is down or an alarm is active. */
+      blocksChanges: z.boolean(),
+    }),
   },
   /** Records that the caller's node is drained, unless another node is, or this agent may stop its own member. */
   'peer.claimDrain': {

@@ -93,6 +93,12 @@ export const healingMethods = defineMethods({
       damagedLines: z.int().min(1).exactOptional(),
     }),
   },
+  /** `outages.list` for another agent. `nowMs` is this agent's wall clock. */
+  'peer.outages': {
+    roles: ['peer'],
+    params: z.strictObject({ forMs: z.number().min(0) }),
+    result: z.object({ reports: z.array(outageReportSchema).max(outageReportsMax), nowMs: z.number() }),
+  },
   /** Attributes the stops and elections of the next `forMs` to the command `what`, which interrupts members. */
   'outages.expect': {
     roles: ['coordinator'],

@@ -17,7 +17,7 @@ type Current = NonNullable<MetricInputs['assessment']>;
 const states = { healthy: 'ok', degraded: 'degraded', no_quorum: 'noQuorum' } as const;
 
 export function clusterMetrics(facts: MetricInputs): MetricTable {
-  const { spec, assessment, now } = facts;
+  const { spec, assessment, now, drain, lastOutage } = facts;
   const current = currentAssessment(facts);
   const health = current && clusterHealth(facts, current);
   const { own, cluster } = current?.observed ?? {};
@@ -70,6 +70,18 @@ export function clusterMetrics(facts: MetricInputs): MetricTable {
     peer_repeated_outages: [
       'Whether the other node keeps losing its connection.',
       peers.map(({ node }) => [{ peer: node }, nodesWithRepeatedOutages(facts.localWaits).includes(node)]),
+    ],
+    drain_end_timestamp_seconds: [
+      'When the drain of this or another node expires. Present only during the drain.',
+      drain && [[{ peer: drain.node }, Math.round((now.getTime() + drain.remainingMs) / 1_000)]],
+    ],
+    cluster_outage_end_timestamp_seconds: [
+      'When the last unplanned outage of the whole cluster ended.',
+      msToSeconds(lastOutage?.endMs),
+    ],
+    cluster_outage_duration_seconds: [
+      'The upper bound of the length of the last unplanned outage of the whole cluster.',
+      lastOutage && [[{ cause: lastOutage.cause }, msToSeconds(lastOutage.maxMs)]],
     ],
     alarm_active: [
       'Whether the etcd alarm is active.',

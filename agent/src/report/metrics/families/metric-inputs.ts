@@ -2,6 +2,7 @@
 import type { CertificateLifetime } from '@etcd-agent/pki';
 import type {
   ArchiveStatus,
+  Drain,
   HealingPause,
   MemberSpec,
   NodeObservation,
@@ -9,6 +10,7 @@ import type {
   WaitReason,
 } from '@etcd-agent/protocol';
 import type { HealAssessment } from '../../../heal/assessment.js';
+import type { ClusterOutage } from '../../outages/plan/cluster-outages.js';
 
 export const monitoredVolumes = ['data', 'wal', 'snapshots', 'state'] as const;
 
@@ -33,6 +35,8 @@ export interface MetricInputs {
   readonly pause: HealingPause | undefined;
   readonly isChangePlanned: boolean;
   readonly isDefragmenting: boolean;
+  readonly drain?: Drain | undefined;
+  readonly lastOutage?: ClusterOutage | undefined;
   readonly restart: NodeObservation['pendingRestart'];
   readonly certificates: NodeObservation['certificates'] | undefined;
   /** The scraper's own certificate. */

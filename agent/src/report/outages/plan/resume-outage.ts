@@ -1,6 +1,6 @@
 /** Decides which outage of the local member a starting agent inherits. Times are on the wall clock. */
 
-import type { OutageReport } from '@etcd-agent/protocol';
+import { cleanShutdownDetail, type OutageReport } from '@etcd-agent/protocol';
 import type { NamedCause } from './outage-cause.js';
 import type { Interval } from './own-outages.js';
 
@@ -17,6 +17,8 @@ export interface OutageMemory {
 const savedMsMax = 90_000;
 /** A shutdown stops etcd or the network at most this long before it stops the agent. */
 const shutdownMsMax = 30_000;
+/** An agent that stopped earlier than this before the boot may have been stopped on its own, before a power cut. */
+const cleanRebootMsMax = 10 * 60_000;
 
 export interface Boot {
   readonly id: string;
@@ -36,8 +38,11 @@ export function resumeOutage(memory: OutageMemory, start: AgentStart): Interval 
   const { stop } = memory;
   const open = memory.open.find((each) => each.member === member);
   if (memory.bootId === boot.id) return open;
+  const isClean = stop !== undefined && boot.atMs - start.servedMs < cleanRebootMsMax;
   const reboot: NamedCause =
-    stop?.work === undefined ? { cause: 'reboot', detail: '' } : { cause: 'planned', detail: stop.work };
+    stop?.work === undefined
+      ? { cause: 'reboot', detail: isClean ? cleanShutdownDetail : '' }
+      : { cause: 'planned', detail: stop.work };
   if (open !== undefined) {
     const isShutdown =
       stop !== undefined &&

@@ -1,5 +1,6 @@
-/** Decides when to report a problem, its end and a finished repair. */
+/** Decides when to report a problem, its end, a finished repair and a past outage. */
 import { formatDuration, type ProblemType, problemTypes, webhookPolicy } from '@etcd-agent/protocol';
+import type { ClusterOutage } from '../../outages/plan/cluster-outages.js';
 import type { WebhookNotice } from './notice.js';
 import type { ClusterProblem, ProblemChecks } from './problems.js';
 
@@ -118,5 +119,25 @@ export function repairNotices(
       detail: `${rule}: member ${oldMemberId} was replaced by ${newMemberId} in ${formatDuration(Math.max(0, finishedMs - startedMs))}`,
       next: `coordinator events --node ${node} --since 24h`,
       wallMs: finishedMs,
+    }));
+}
+
+/** Returns a notice for each outage of the cluster whose ID is not in `announced`. */
+export function outageNotices(
+  outages: readonly ClusterOutage[],
+  announced: readonly string[],
+  cluster: string,
+): WebhookNotice[] {
+  return outages
+    .filter(({ id }) => !announced.includes(id))
+    .map(({ id, summary, detail, endMs }) => ({
+      key: `${cluster}/clusterOutage/${id}`,
+      status: 'info',
+      event: 'clusterOutage',
+      node: null,
+      summary,
+      detail: detail.slice(0, detailLengthMax),
+      next: 'coordinator events --since 24h',
+      wallMs: Math.round(endMs),
     }));
 }

@@ -304,3 +304,26 @@ test.each(Object.entries(conditions))(
     );
   },
 );
+
+const drainOf = (node: string) => ({ drain: { node, remainingMs: 60_000, hasRebooted: false } });
+const stoppedByHand = observed(stoppedState({ kind: 'inactive', stoppedCleanly: true, forMs: 1_000 }));
+
+test.each(['heal', 'watch'] as const)(
+  'in the mode %s, a forgotten stop is reported with the command',
+  (mode) => {
+    const state = { ...stoppedByHand, policy: { ...stoppedByHand.policy, mode } };
+    expect(findings(state).repairBlocked).toMatchObject([
+      { summary: 'etcd was stopped on etcd2', next: 'coordinator restart etcd2' },
+    ]);
+    expect(present({ ...state, ...drainOf('etcd2') })).toEqual([]);
+  },
+);
+
+test('a drain mutes the absence of its node, and nothing else', () => {
+  expect(present({ ...hostDown, ...drainOf('etcd3') })).toEqual([]);
+  expect(present({ ...hostDown, ...drainOf('etcd1') })).toEqual(['nodeUnreachable etcd3']);
+  expect(present({ ...stoppedByHand, ...drainOf('etcd1') })).toEqual(['repairBlocked etcd2']);
+  expect(present({ ...isolated, ...drainOf('etcd3') })).toEqual(['quorumLost']);
+  const waiting = [{ rule: 'damagedDatabase', reason: 'a page is damaged' }];
+  expect(present({ ...stoppedByHand, ...drainOf('etcd2') }, { waiting })).toEqual(['dataAtRisk etcd2']);
+});

@@ -28,7 +28,7 @@ export interface ClusterProblem {
   readonly alarm?: string;
   readonly summary: string;
   readonly detail: string;
-  /** A read-only command that explains the problem and prints the remedy. */
+  /** Unless there is only one remedy, a read-only command that explains the problem. */
   readonly next: string;
   /** Extends the configured delay. */
   readonly delayMsMin?: number;
@@ -177,10 +177,10 @@ function lostQuorum({ observed, isChanging }: ProblemInputs): Check {
 }
 
 /** An agent without a quorum may be the one that is cut off, so it does not blame the others. */
-function unreachableNodes({ cluster, peers, localNode }: ObservedState): Check {
+function unreachableNodes({ cluster, peers, localNode, drain }: ObservedState): Check {
   if (cluster.kind === 'unknown') return 'unknown';
   return peers
-    .filter(({ node }) => !localNode.removed.includes(node))
+    .filter(({ node }) => !localNode.removed.includes(node) && node !== drain?.node)
     .flatMap((peer): ClusterProblem[] => {
       const { node } = peer;
       const members = cluster.members.filter((member) => member.node === node);
@@ -233,11 +233,25 @@ function blockedRepair({ observed, waiting, repairMs }: ProblemInputs): Check {
   ];
   const waits = waitsOfType('repairBlocked', waiting);
   const blocked = waits.find(needsOperator);
+  const isDrained = observed.drain?.node === localNode.node;
+  const stop = waits.find(
+    ({ rule, cause }) => rule === 'startEtcd' && (cause === 'stoppedByHand' || cause === 'mode'),
+  );
+  if (stop !== undefined && service.stoppedCleanly && !isDrained && (blocked ?? stop) === stop)
+    return [
+      {
+        node: localNode.node,
+        summary: `etcd was stopped on ${localNode.node}`,
+        detail: stop.reason,
+        next: `coordinator restart ${localNode.node}`,
+      },
+    ];
   if (blocked !== undefined) return problem(blocked.reason);
   if (!hasQuorum(observed) || localNode.underOperation !== undefined) return 'unknown';
   if (repairMs !== undefined)
     return repairMs > repairMsMax ? problem(`the repair began ${formatDuration(repairMs)} ago`) : 'unknown';
   if ('healthy' in own && own.healthy) return [];
+  if (isDrained) return 'unknown';
   const isRunning = service.kind === 'active';
   // Reads also time out on a member that is slow. A slow leader has the same effect, but on all of its followers.
   const slowLeader = latency.peers.find((peer) => peer.latency.isLeader && peer.latency.slow !== null);

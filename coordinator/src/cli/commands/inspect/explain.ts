@@ -1,12 +1,10 @@
 /** `coordinator explain NODE`: shows the problems that affect a node, and the evidence about it. */
-import { actionTexts, disputeSides, type WaitReason } from '@etcd-agent/protocol';
+import { actionTexts, affects, disputeSides, outageRow, type WaitReason } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import type { ExitCodeName } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
 import { memberEndpoints } from '../../../cluster/members/member-clients.js';
 import { readRefusedRequests } from '../../../cluster/members/refused-requests.js';
-import { affects } from '../../../cluster/outages/merge-outages.js';
-import { outageRow } from '../../../cluster/outages/outage-text.js';
 import { type Cluster, nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import { diagnose } from '../../../cluster/status/diagnose.js';
 import { gatherStatus } from '../../../cluster/status/gather.js';

@@ -1,17 +1,19 @@
 /** Notes on what applications have experienced, even if the cluster is healthy now. */
 
+import type { Outage } from '@etcd-agent/protocol';
 import {
   type Action,
   conditional,
   erasedJournalHint,
   freeMemory,
   type OutageCause,
+  outageCauseText,
+  outageEffectText,
   problemOf,
   taskAction,
+  utcText,
 } from '@etcd-agent/protocol';
 import { ageText } from '../../../base/durations.js';
-import type { Outage } from '../../outages/merge-outages.js';
-import { outageCauseText, outageEffectText, utcText } from '../../outages/outage-text.js';
 import type { ClusterSummary } from '../cluster-summary.js';
 import { coordinatorAction } from './actions.js';
 import type { ClusterProblem } from './problem-ids.js';
@@ -38,11 +40,17 @@ function findRecentOutages(summary: ClusterSummary): ClusterProblem[] {
       severity: 'note',
       cause: `${outageEffectText(worst)} at about ${utcText(worst.downMs)} (${age} ago)`,
       consequence: outageCauseText(worst),
-      detail:
-        outages.length > 1 ? `the worst of ${outages.length} unplanned outages in the last 24 hours` : '',
+      detail: outages.length > 1 ? outageCountText(shared.length, outages.length - shared.length) : '',
       actions: outages.length > 1 ? [investigate(worst, summary), list] : [investigate(worst, summary)],
     }),
   ];
+}
+
+function outageCountText(ofCluster: number, ofMembers: number): string {
+  const counted = (count: number): string =>
+    count === 0 ? 'no unplanned outage' : `${count} unplanned ${count === 1 ? 'outage' : 'outages'}`;
+  const members = ofMembers === 0 ? '' : `, and single members had ${ofMembers}`;
+  return `in the last 24 hours, the cluster had ${counted(ofCluster)}${members}`;
 }
 
 const investigations: Readonly<Partial<Record<OutageCause, string>>> = {

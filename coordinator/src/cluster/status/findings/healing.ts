@@ -7,6 +7,8 @@ import {
   freeMemory,
   problemOf,
   taskAction,
+  utcText,
+  waitAction,
 } from '@etcd-agent/protocol';
 import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
@@ -17,6 +19,7 @@ import type { ClusterProblem } from './problem-ids.js';
 
 export function findHealingNotes(summary: ClusterSummary): ClusterProblem[] {
   return [
+    ...findDrain(summary),
     ...findCrashes(summary),
     ...findAgentFailures(summary),
     ...findHealingOff(summary),
@@ -74,6 +77,24 @@ function findAgentFailures({ healing }: ClusterSummary): ClusterProblem[] {
           'unless you have fixed the cause',
           taskAction(hosts, "find it in the agent's log", 'journalctl -u etcd-agent -n 100'),
         ),
+      ],
+    }),
+  ];
+}
+
+function findDrain({ drain }: ClusterSummary): ClusterProblem[] {
+  if (drain === null) return [];
+  const { node, until } = drain;
+  const end = taskAction([node], 'end the drain', 'etcd-agent drain --end');
+  return [
+    problemOf('nodeDrained', {
+      nodes: [node],
+      severity: 'note',
+      cause: `the host is drained until ${utcText(Date.parse(until))}`,
+      consequence: 'It may go down, so other drains and rolling changes cannot start',
+      actions: [
+        waitAction('the drain ends when the member serves again after a reboot'),
+        conditional('if the host will not be rebooted', end),
       ],
     }),
   ];

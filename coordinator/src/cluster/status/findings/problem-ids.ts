@@ -41,6 +41,7 @@ export const coordinatorProblemIds = [
   'archiveDegraded',
   'retentionShort',
   'webhookFailing',
+  'nodeDrained',
   'healingPaused',
   'watchMode',
   'recentCrashes',

@@ -1,7 +1,6 @@
 /** The problems that stand for facts which could not be read. */
 
-import { problemOf, taskAction } from '@etcd-agent/protocol';
-import { damagedLogText } from '../../outages/outage-text.js';
+import { damagedLogText, problemOf, taskAction } from '@etcd-agent/protocol';
 import type { ClusterSummary } from '../cluster-summary.js';
 import { optionalFacts, type UnreadFact } from '../unread.js';
 import { coordinatorAction } from './actions.js';

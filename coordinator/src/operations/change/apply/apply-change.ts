@@ -101,6 +101,7 @@ export function applyChange(
     action: loggedActions.apply,
     interruptsMembers: true,
     excludesMaintenance: true,
+    respectsDrain: true,
     duringAdoption: 'refused',
     async observe(scope) {
       const cluster = await openCluster(context.stateDir);

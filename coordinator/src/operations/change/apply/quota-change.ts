@@ -42,6 +42,7 @@ export function quotaChange(context: CommandContext, bytes: number): ApplyChange
     action: 'quota set',
     interruptsMembers: true,
     excludesMaintenance: true,
+    respectsDrain: true,
     duringAdoption: 'refused',
     async observe(scope) {
       const observed = await change.observe(scope);

@@ -31,6 +31,7 @@ export function restartChange(
     interruptsMembers: true,
     warnsAboutPatroni: true,
     excludesMaintenance: true,
+    respectsDrain: true,
     duringAdoption: 'onceTaken',
     async observe(scope) {
       const maintenance = await openMaintenanceContext(context.stateDir);

@@ -43,6 +43,7 @@ export function upgradeChange(
     action: loggedActions.upgrade,
     interruptsMembers: true,
     excludesMaintenance: true,
+    respectsDrain: true,
     duringAdoption: 'refused',
     async observe(scope) {
       const observed = await observeUpgrade(context, scope, request.snapshot.file, known);

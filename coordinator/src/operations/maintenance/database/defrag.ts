@@ -42,6 +42,7 @@ export function defragChange(
     warnsAboutPatroni: true,
     affectsDependents: false,
     excludesMaintenance: true,
+    respectsDrain: true,
     duringAdoption: 'onceTaken',
     observe: (scope) => observeNodes(context, request, scope),
     plan({ state, connections }) {

@@ -76,6 +76,7 @@ export class CaRotationChange implements Change<Observed, CaRotationPlan, Rotate
   readonly interruptsMembers = true;
   readonly warnsAboutPatroni = true;
   readonly excludesMaintenance = true;
+  readonly respectsDrain = true;
   readonly duringAdoption = 'refused';
   private rehearsed!: PreparedRotationStage;
 

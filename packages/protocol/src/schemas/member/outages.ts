@@ -23,6 +23,8 @@ export type OutageCause = (typeof outageCauses)[number];
 
 /** The rule of the events whose evidence is an `OutageReport`. */
 export const outageReportRule = 'memberOutage';
+/** The `detail` of the cause `reboot` if the host stopped its services in order. */
+export const cleanShutdownDetail = 'clean shutdown';
 export const outageReportsMax = 1_000;
 /** A shorter outage is listed only if etcd exited, or if the whole cluster or its leader was affected. */
 export const outageMsMin = 10_000;

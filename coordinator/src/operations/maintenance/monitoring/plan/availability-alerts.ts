@@ -17,8 +17,10 @@ export function availabilityAlerts({ agent, agentUp, inCluster }: MetricSelector
     `  or ${aboutPeers('peer_member_healthy')}`,
     ') == 0',
   );
+  const unlessDrained = `unless on (etcd_cluster, node) ${aboutPeers('drain_end_timestamp_seconds')}`;
   const downAndUnattended = joinLines(
     memberDown,
+    unlessDrained,
     `and on (etcd_cluster) ${quorum} == 1`,
     `unless on (etcd_cluster) ${agent('healing_paused')} == 1`,
   );
@@ -46,6 +48,20 @@ export function availabilityAlerts({ agent, agentUp, inCluster }: MetricSelector
       for: '3m',
       summary: 'no agent reports the health of the cluster',
       expr: `absent(${agent('cluster_health', inCluster)})`,
+    },
+    {
+      name: 'EtcdClusterOutage',
+      severity: 'warning',
+      for: '0s',
+      summary:
+        'the cluster did not serve for up to {{ $value | humanizeDuration }} (cause: {{ $labels.cause }})',
+      // It outlasts the outage, because Alertmanager drops an alert that is resolved within its group wait.
+      expr: joinLines(
+        'max by (etcd_cluster, cause) (',
+        `  ${agent('cluster_outage_duration_seconds')}`,
+        `  and on (etcd_cluster, node) time() - ${agent('cluster_outage_end_timestamp_seconds')} < 900`,
+        ')',
+      ),
     },
     {
       ...alertOf(conditions.memberDown),
@@ -88,6 +104,7 @@ export function availabilityAlerts({ agent, agentUp, inCluster }: MetricSelector
         `unless on (etcd_cluster, node) ${agent('member_healthy')}`,
         `unless on (etcd_cluster, node) ${agent('member_expected')} == 0`,
         `unless on (etcd_cluster, node) ${memberDown}`,
+        unlessDrained,
         `and on (etcd_cluster) ${agent('cluster_health')}`,
       ),
     },

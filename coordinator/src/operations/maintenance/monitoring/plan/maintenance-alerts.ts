@@ -79,6 +79,8 @@ export function expiryAlerts({ agent }: MetricSelectors): AlertRule[] {
 export function resourceAlerts({ agent, etcd, inCluster }: MetricSelectors): AlertRule[] {
   // As a label, a change of the cause would restart the alert's delay and send a second notification.
   const cause = `{{ range printf \`etcd_agent_member_slow{${inCluster}, node="%s"} == 1\` $labels.node | query }} (cause: {{ .Labels.cause }}){{ end }}`;
+  const changes = `increase(${etcd('etcd_server_leader_changes_seen_total')}[15m])`;
+  const restarts = `(changes(${etcd('process_start_time_seconds')}[15m]) or ${changes} * 0)`;
   return [
     {
       name: 'EtcdQuotaNearlyFull',
@@ -130,10 +132,12 @@ export function resourceAlerts({ agent, etcd, inCluster }: MetricSelectors): Ale
       name: 'EtcdFrequentElections',
       severity: 'warning',
       for: '5m',
-      summary: 'the leader changed {{ $value }} times in 15 minutes',
+      summary: 'the leader changed {{ $value }} times in 15 minutes, apart from restarts',
       // A rolling change transfers leadership, and those transfers stay in the 15-minute window after it ends.
+      // Each restart explains one change. The restarted member also counts the first leader that it sees.
       expr: joinLines(
-        `round(max by (etcd_cluster) (increase(${etcd('etcd_server_leader_changes_seen_total')}[15m]))) >= 5`,
+        `round(max by (etcd_cluster) (${changes} - ${restarts}))`,
+        `- sum by (etcd_cluster) ${restarts} >= 5`,
         `unless on (etcd_cluster) max_over_time(${agent('planned_change_in_progress')}[16m]) == 1`,
       ),
     },

@@ -1,5 +1,5 @@
 /** Names the cause of an outage from the agents' reports about each other. This module has no side effects. */
-import { type OutageBounds, type OutageReport, outageMsMin } from '@etcd-agent/protocol';
+import { type OutageBounds, type OutageReport, outageMsMin } from '../schemas/member/outages.js';
 import { criticalCount, mayOverlap, missedBy, type Report, witnessReports } from './member-outages.js';
 
 export interface Attribution extends Pick<OutageReport, 'cause' | 'detail'> {

@@ -1,6 +1,6 @@
 /** The words and the JSON fields of an outage. See docs/guides/outages.md. */
 
-import { type OutageCause, outageLengthText } from '@etcd-agent/protocol';
+import { cleanShutdownDetail, type OutageCause, outageLengthText } from '../schemas/member/outages.js';
 import type { DelayShare } from './delay-shares.js';
 import type { Outage } from './merge-outages.js';
 
@@ -59,7 +59,12 @@ export function outageEffectText(outage: Outage): string {
 
 export function outageCauseText({ scope, cause, origins, detail, leader, delays }: Outage): string {
   const election = leader === undefined || scope === 'election' ? '' : `; ${leader} was elected leader`;
-  return `${causeTexts[cause](origins.join(', '))}${detail && ` (${detail})`}${election}${delayText(delays)}`;
+  const nodes = origins.join(', ');
+  const text =
+    cause === 'reboot' && detail === cleanShutdownDetail
+      ? `${nodes} rebooted after a clean shutdown`
+      : `${causeTexts[cause](nodes)}${detail && ` (${detail})`}`;
+  return `${text}${election}${delayText(delays)}`;
 }
 
 function delayText(delays: readonly DelayShare[]): string {

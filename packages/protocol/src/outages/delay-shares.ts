@@ -1,7 +1,6 @@
 /** Decides how much of an outage etcd-agent itself added by delaying a start. This module has no side effects. */
-import { quorum } from '@etcd-agent/etcd';
-import { type OutageBounds, type OutageCause, type StartDelay, startDelayKinds } from '@etcd-agent/protocol';
-import { endOf, type Report } from './member-outages.js';
+import { type OutageBounds, type StartDelay, startDelayKinds } from '../schemas/member/outages.js';
+import { criticalCount, endOf, quorumSymptoms, type Report } from './member-outages.js';
 
 export interface DelayShare extends Pick<StartDelay, 'kind' | 'detail'> {
   readonly ms: number;
@@ -24,8 +23,6 @@ const longShareMs = 10_000;
 /** A shorter one is listed only if it exceeds the checks of an ordinary start, and is a large part of the outage. */
 const shareMsMin = 3_000;
 const shareFractionMin = 1 / 4;
-/** A running member that only lacks a quorum reports one of these. */
-const quorumSymptoms: readonly OutageCause[] = ['unknown', 'cutOff', 'peerTraffic'];
 
 /** Returns the shares of one member's outage, longest first. */
 export function memberDelayShares(report: Report): DelayShare[] {
@@ -37,7 +34,11 @@ export function memberDelayShares(report: Report): DelayShare[] {
  * quorum, and would have one with the delayed members. Concurrent delays count once.
  */
 export function clusterDelayShares(bounds: OutageBounds, members: readonly Report[]): DelayShare[] {
-  return sharesOf(bounds, members, Math.max(...members.map(({ voters }) => quorum(voters))));
+  return sharesOf(
+    bounds,
+    members,
+    Math.max(...members.map((report) => report.voters - criticalCount(report) + 1)),
+  );
 }
 
 function sharesOf(bounds: OutageBounds, members: readonly Report[], needed: number): DelayShare[] {

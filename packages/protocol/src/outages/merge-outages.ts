@@ -5,13 +5,14 @@ import {
   type OutageReport,
   outageCauses,
   outageMsMin,
-} from '@etcd-agent/protocol';
+} from '../schemas/member/outages.js';
 import { clusterDelayShares, type DelayShare, memberDelayShares } from './delay-shares.js';
 import {
   criticalCount,
   endOf,
   mayOverlap,
   memberOutages,
+  quorumSymptoms,
   type Report,
   withServedTimes,
 } from './member-outages.js';
@@ -115,17 +116,35 @@ function clusterOutage(members: readonly Report[], downMs: number, stillDownMs: 
   const initial = affected.filter(
     (each) => each.servedMs <= downMs && each.downMs >= bounds.servedMs - outageMsMin,
   );
-  const cause = outageCauses.find((name) => initial.some((each) => each.cause === name)) ?? 'unknown';
-  const origins = initial.filter((each) => each.cause === cause);
+  const suspects = failuresBesidePlannedWork(initial, affected) ?? initial;
+  const cause = firstCause(suspects);
+  const origins = suspects.filter((each) => each.cause === cause);
+  const isPowerCut = cause === 'reboot' && origins.some(({ detail }) => detail === '');
   return {
     ...bounds,
     scope: 'cluster',
     members: namesIn(affected),
     origins: namesIn(origins),
     cause,
-    detail: origins[0]?.detail ?? '',
+    detail: isPowerCut ? '' : (origins[0]?.detail ?? ''),
     delays: clusterDelayShares(bounds, affected),
   };
+}
+
+/** Planned work that leaves a quorum cannot cause an outage of the cluster, so the members that failed have caused it. */
+function failuresBesidePlannedWork(
+  initial: readonly Report[],
+  affected: readonly Report[],
+): Report[] | undefined {
+  const planned = affected.filter(({ cause }) => cause === 'planned');
+  const isSufficient = planned.some((each) => namesIn(planned).length >= criticalCount(each));
+  if (firstCause(initial) !== 'planned' || isSufficient) return undefined;
+  const failed = affected.filter(({ cause }) => cause !== 'planned' && !quorumSymptoms.includes(cause));
+  return failed.length > 0 ? failed : undefined;
+}
+
+function firstCause(reports: readonly Report[]): OutageCause {
+  return outageCauses.find((name) => reports.some(({ cause }) => cause === name)) ?? 'unknown';
 }
 
 /** A member that was down for much longer than the cluster also has its own row. */

@@ -1,9 +1,11 @@
 /** Decides from all agents' reports when each member did not serve. This module has no side effects. */
-import { quorum } from '@etcd-agent/etcd';
-import type { OutageBounds, OutageReport } from '@etcd-agent/protocol';
+import type { OutageBounds, OutageCause, OutageReport } from '../schemas/member/outages.js';
 
 /** A report on the coordinator's clock, and the node that made it. */
 export type Report = OutageReport & { readonly by: string };
+
+/** A running member that only lacks a quorum reports one of these. */
+export const quorumSymptoms: readonly OutageCause[] = ['unknown', 'cutOff', 'peerTraffic'];
 
 /** An election makes the followers' reads fail for up to two timeouts. */
 const electionMsMax = 4_500;
@@ -66,7 +68,7 @@ export function endOf({ backMs }: OutageBounds): number {
 
 /** The number of members without which there is no quorum. */
 export function criticalCount({ voters }: Report): number {
-  return voters - quorum(voters) + 1;
+  return Math.ceil(voters / 2);
 }
 
 /** The other reports of the same outage of the same member. */

@@ -1,0 +1,22 @@
+/** Keeps a rolling change from starting while a host is drained. Each agent also refuses to stop its member. */
+import { drainText } from '@etcd-agent/protocol';
+import { rerunCommand } from '../../base/advice/suggested-commands.js';
+import { Failure } from '../../base/failure.js';
+import { queryOptional } from '../../cluster/agents/optional-query.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+
+/** A change in an unhealthy cluster may be a repair, so the agents do not report the drain as blocking then. */
+export async function refuseDuringDrain(links: readonly NodeLink[]): Promise<void> {
+  const results = await Promise.all(
+    links.map((link) => queryOptional(link, ({ call }) => call('peer.drain', {}))),
+  );
+  const [drain] = results.flatMap((result) =>
+    result.kind === 'answered' && result.value.blocksChanges ? (result.value.drain ?? []) : [],
+  );
+  if (drain === undefined) return;
+  throw new Failure({
+    exit: 'refused',
+    what: `${drainText(drain)}, so its host may go down at any moment`,
+    next: `${rerunCommand()}   # after its reboot, or after etcd-agent drain --end on ${drain.node}`,
+  });
+}
