@@ -29,6 +29,7 @@ export const realMethods: ReadonlySet<keyof AgentMethods> = new Set([
   'operation.quarantine',
   'operation.stage',
   'operation.start',
+  'peer.drain',
   'peer.independence',
   'peer.latency',
   'peer.logEntry',
