@@ -17,6 +17,7 @@ import {
 } from '../worlds/prometheus/alert-scenarios.js';
 import { promtool } from '../worlds/prometheus/binaries.js';
 import { conditionScenarios } from '../worlds/prometheus/condition-scenarios.js';
+import { type DashboardPanel, dashboardScenarios } from '../worlds/prometheus/dashboard-scenarios.js';
 import { alertRuleTest } from '../worlds/prometheus/rule-test.js';
 import { ClusterMetricSamples } from '../worlds/prometheus/sampled-cluster.js';
 
@@ -107,6 +108,28 @@ if (needs('prometheus')) {
       matches(exported, '1m'),
       matches(exported, '2m', 'etcd/prod'),
     ];
+    await expectSuccess({ tests: [{ interval: '1m', input_series, promql_expr_test }] });
+  });
+
+  test.each(Object.entries(dashboardScenarios))('the dashboard %s', async (_, { stage, count, states }) => {
+    const cluster = new ClusterMetricSamples('prod', ['n0', 'n1', 'n2'], 0);
+    cluster.set('person_needed', 0);
+    stage(cluster);
+    const panels: DashboardPanel[] = JSON.parse(
+      readFileSync(join(home, 'prod', 'dashboard.json'), 'utf8'),
+    ).panels;
+    const panel = (title: string): DashboardPanel => panels.find((each) => each.title === title)!;
+    const expr = (title: string): string => panel(title).targets[0]!.expr.replaceAll('$cluster', 'prod');
+    const texts = Object.values(panel('Nodes').fieldConfig.defaults.mappings[0]!.options);
+    const nodeSamples = states.map((state, index) => ({
+      labels: `{node="n${index}"}`,
+      value: texts.findIndex(({ text }) => text === state),
+    }));
+    const promql_expr_test = [
+      { expr: expr('Nodes needing an operator'), exp_samples: [{ labels: '{}', value: count }] },
+      { expr: expr('Nodes'), exp_samples: nodeSamples },
+    ];
+    const input_series = cluster.series().map(([series, value]) => ({ series, values: `${value}` }));
     await expectSuccess({ tests: [{ interval: '1m', input_series, promql_expr_test }] });
   });
 

@@ -40,3 +40,10 @@ it('fills the dashboard grid without gaps or overlaps', () => {
   );
   expect(cells.sort((a, b) => a - b)).toEqual(cells.map((_, index) => index));
 });
+
+it('does not draw the quota on the axis of the database size, where it would flatten a small database', () => {
+  const panel = (title: string): string =>
+    JSON.stringify(grafanaDashboard().panels.find((each) => 'title' in each && each.title === title));
+  expect(panel('Database size')).not.toContain('quota');
+  expect(panel('Quota used')).toMatch(/database_size_bytes.* \/ etcd_agent_database_quota_bytes/);
+});

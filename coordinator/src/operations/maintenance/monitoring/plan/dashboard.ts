@@ -8,6 +8,33 @@ const latency = (operation: string) =>
 const inState = (state: string) =>
   `max(etcd_agent_cluster_health{etcd_cluster="$cluster", state="${state}"})`;
 
+/** The best value that any other agent reports about each node. */
+const aboutPeers = (expr: string): string =>
+  `max by (node) (label_replace(max by (peer) (${expr}), "node", "$1", "peer", "(.+)"))`;
+const blocked = (matchers: string): string =>
+  `max by (node) (etcd_agent_repair_blocked{etcd_cluster="$cluster", needs_person="true", ${matchers}})`;
+const firstOf = (...exprs: string[]): string => exprs.map((expr) => `(${expr})`).join(' or ');
+
+const hostDown = `${aboutPeers(`${agent('peer_agent_up')} + ${agent('peer_member_healthy')}`)} == 0`;
+/** `person_needed` is set on the agents that report a fault, which are the survivors if the fault is another host's. */
+const needsOperator = firstOf(
+  hostDown,
+  `${aboutPeers(agent('peer_repeated_outages'))} == 1`,
+  blocked('rule!~"hostSilent|repeatedOutages|quorumLost"'),
+  blocked('cause="linkDown"'),
+  `${blocked('rule="quorumLost"')} unless on () (${hostDown})`,
+);
+const serves = `max by (node) (${agent('member_healthy')} or ${aboutPeers(agent('peer_member_healthy'))})`;
+/** Worst first. A node has the first state whose expression returns it. */
+const nodeStates: Readonly<Record<string, string>> = {
+  Unreachable: hostDown,
+  'Needs an operator': needsOperator,
+  'Not serving': `${serves} == 0`,
+  'No agent': `${aboutPeers(agent('peer_agent_up'))} == 0`,
+  Healthy: serves,
+};
+const nodeState = firstOf(...Object.values(nodeStates).map((expr, value) => `0 * (${expr}) + ${value}`));
+
 /** The panels of a row share its width equally. */
 const rows: readonly (readonly Panel[])[] = [
   [
@@ -18,7 +45,9 @@ const rows: readonly (readonly Panel[])[] = [
     stat('Failures tolerated', `max(${agent('cluster_failures_tolerated')})`, {
       colors: ['orange', [1, 'green']],
     }),
-    stat('Nodes needing an operator', `sum(${agent('person_needed')})`, { colors: ['green', [1, 'red']] }),
+    stat('Nodes needing an operator', `count(${needsOperator}) or 0 * count(${agent('person_needed')})`, {
+      colors: ['green', [1, 'red']],
+    }),
     stat('Repairs in 24 hours', `round(sum(increase(${agent('repairs_total')}[24h])))`, {
       colors: ['text', [3, 'orange']],
     }),
@@ -30,6 +59,13 @@ const rows: readonly (readonly Panel[])[] = [
     stat('Next certificate expiry', `min(${agent('certificate_expiry_timestamp_seconds')}) - time()`, {
       unit: 's',
       colors: ['red', [30 * 86_400, 'text']],
+    }),
+  ],
+  [
+    stat('Nodes', `sort(${nodeState})`, {
+      colors: ['red', [2, 'orange'], [4, 'green']],
+      names: Object.keys(nodeStates),
+      legend: '{{node}}',
     }),
   ],
   [
@@ -59,7 +95,10 @@ const rows: readonly (readonly Panel[])[] = [
     graph('Database size', 'bytes', {
       '{{node}}': agent('database_size_bytes'),
       'in use': `max(${agent('database_in_use_bytes')})`,
-      quota: `min(${agent('database_quota_bytes')})`,
+    }),
+    // On the same axis, the quota would flatten a small database.
+    graph('Quota used', 'percentunit', {
+      '{{node}}': `${agent('database_size_bytes')} / ${agent('database_quota_bytes')}`,
     }),
     graph('Raft proposals', 'ops', {
       committed: `max(${rate('etcd_server_proposals_committed_total')})`,
@@ -130,11 +169,13 @@ interface StatOptions {
   /** The text to show for the values 0, 1, 2 and so on. */
   readonly names?: readonly string[];
   readonly noValue?: string;
+  /** Shows one value for each series, with this name. */
+  readonly legend?: string;
 }
 
 /** A single current value. The query is instant, so the panel never shows an old value as the current one. */
 function stat(title: string, expr: string, options: StatOptions): Panel {
-  const { unit = 'none', colors, names, noValue = 'Unknown' } = options;
+  const { unit = 'none', colors, names, noValue = 'Unknown', legend } = options;
   const [base, ...higher] = colors;
   const steps = [{ value: null, color: base }, ...higher.map(([value, color]) => ({ value, color }))];
   const texts = Object.fromEntries((names ?? []).map((text, value) => [value, { text }]));
@@ -143,7 +184,7 @@ function stat(title: string, expr: string, options: StatOptions): Panel {
     model: {
       type: 'stat',
       title,
-      targets: [{ refId: 'A', expr, instant: true }],
+      targets: [{ refId: 'A', expr, instant: true, ...(legend && { legendFormat: legend }) }],
       fieldConfig: {
         defaults: {
           unit,
@@ -153,7 +194,11 @@ function stat(title: string, expr: string, options: StatOptions): Panel {
         },
         overrides: [],
       },
-      options: { graphMode: 'none', reduceOptions: { calcs: ['lastNotNull'] } },
+      options: {
+        graphMode: 'none',
+        reduceOptions: { calcs: ['lastNotNull'] },
+        ...(legend && { textMode: 'value_and_name' }),
+      },
     },
   };
 }
