@@ -100,6 +100,42 @@ describe.runIf(needs('chromium'))('the web status page with sample cluster state
     expect(await counts('.node', '.edge', '.down', '.side')).toEqual([9, 36, 20, 2]);
   });
 
+  test('a host that is off is the first member, and the only one that is marked', async () => {
+    const { page, show } = await open();
+    await show('hostOff');
+    expect(await page.locator('.member h3').allInnerTexts()).toEqual(['etcd3', 'etcd1', 'etcd2']);
+    expect(await page.locator('.member:has(.bad) h3').allInnerTexts()).toEqual(['etcd3']);
+    expect(await page.textContent('#agents.bad .detail')).toMatch(/^etcd3: /);
+    expect(await page.textContent('.entry[data-rule=recovery]:has(.good)')).toContain('Member outage ended');
+    await show('noQuorum');
+    expect(await page.locator('.member h3').allInnerTexts()).toEqual(['etcd2', 'etcd3', 'etcd1']);
+  });
+
+  test("the diagram's labels are at least 11 pixels high and do not overlap, however long the problems are", async () => {
+    const { page, show } = await open();
+    const illegible = (): Promise<string[]> =>
+      page.evaluate(`[...document.querySelectorAll('.drawing text')].filter((label, _, all) => {
+        const a = label.getBoundingClientRect();
+        const overlaps = all.filter((other) => other.parentNode !== label.parentNode)
+          .map((other) => other.getBoundingClientRect())
+          .some((b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom);
+        return overlaps || parseFloat(getComputedStyle(label).fontSize) * label.getScreenCTM().a < 11;
+      }).map((label) => label.textContent)`);
+    for (const name of names) {
+      await show(name);
+      await expect.poll(illegible, { message: name, timeout: 10_000 }).toEqual([]);
+    }
+  });
+
+  test('a small database shows its sizes instead of an empty bar', async () => {
+    const { page, show } = await open();
+    await show('two');
+    expect(await page.textContent('.database')).toBe('3 MiB · 1 MiB in use · <1% of 2 GiB');
+    expect(await page.locator('.meter, .key').count()).toBe(0);
+    await show('healthy');
+    expect(await page.locator('.meter').count()).toBe(3);
+  });
+
   test('the strip and the timeline show the same outages in the same colors', async () => {
     const { page, show } = await open();
     const rows = page.locator('.entry[data-rule=outage]');
@@ -129,7 +165,7 @@ describe.runIf(needs('chromium'))('the web status page with sample cluster state
   test('every member shows its latency, and a slow member also shows the cause and the figure', async () => {
     const { page, show } = await open();
     await show('slow');
-    expect(await page.locator('.member .delay').allInnerTexts()).toEqual(['2.1 ms', '302 ms', '2.1 ms']);
+    expect(await page.locator('.member .delay').allInnerTexts()).toEqual(['302 ms', '2.1 ms', '2.1 ms']);
     expect(await page.textContent('.member[data-node=etcd2]')).toMatch(
       /Slow.*load · a WAL sync takes 302 ms/s,
     );

@@ -54,7 +54,7 @@ describe.runIf(needs('chromium'))('the web status page with a real cluster', () 
     await showsHealthy();
     await shows(`${drawn(await world.leader())}.leader`);
     expect(await page.locator('.drawing .edge').count()).toBe(3);
-    for (const node of world.nodes) await shows(`${member(node)} .database`, /iB of .*GiB/);
+    for (const node of world.nodes) await shows(`${member(node)} .database`, /iB .*of .*GiB/);
     await shows('#certificates .badge:not(li *)', /\d+ days/);
     for (const node of world.nodes) await shows(`${member(node)} .latency`, /\d ms/);
     await shows('#timeline .entry', 'bootstrap');
@@ -111,8 +111,11 @@ describe.runIf(needs('chromium'))('the web status page with a real cluster', () 
     await shows('#health.warn', 'Degraded');
     await expect.poll(() => page.locator('.drawing .edge.down').count(), { timeout: 60_000 }).toBe(2);
     await shows('.problem:first-child[data-problem=memberIsolated] .step', `on ${node.name}, `);
+    await shows(`${member(node)}:first-child`);
+    await shows('#agents.bad .detail', new RegExp(`^${node.name}: `));
     partitions.healAll();
     await showsHealthy();
+    await shows('#timeline .entry[data-rule=recovery]', node.name);
   });
 
   test('shows a lost quorum and how to recover, as does status --watch', async () => {
@@ -123,6 +126,8 @@ describe.runIf(needs('chromium'))('the web status page with a real cluster', () 
     await shows('#health.bad', 'No quorum');
     await shows('#tolerance.bad');
     for (const node of lost) await shows(`${drawn(node)}.bad`, 'unreachable');
+    await shows('#agents.bad .detail', /^etcd1, etcd2: /);
+    await shows(`${member(world.nodes[0]!)}:last-child`);
     await shows('.problem:first-child[data-problem=hostDown] code', /recover --without etcd1 etcd2$/);
     await expect.poll(() => page.title(), { timeout: 60_000 }).toMatch(/^No quorum/);
     await waitFor('exit code 4 in the pipe', () => watch.stdout().includes('"exitCode":4}\n'), 60_000);

@@ -16,7 +16,7 @@ import type {
   LiveStatusDocument,
   TimelineEntry,
 } from '../cluster/live/document.js';
-import { outageEntry } from '../cluster/live/timeline.js';
+import { outageEntries } from '../cluster/live/timeline.js';
 
 const nowMs = Date.parse('2026-03-02T09:30:00.000Z');
 const ago = (seconds: number): string => new Date(nowMs - seconds * 1000).toISOString();
@@ -61,7 +61,7 @@ function unreachableNode(index: number): LiveNode {
       latency: null,
       database: null,
       agent: { connected: false, version: null, state: `the agent on ${names[index]} is unreachable` },
-      activity: { kind: 'unknown', text: 'the agent is not responding' },
+      activity: { kind: 'unknown', needsPerson: true, text: 'the other agents cannot reach this host' },
     },
     { health: 'unhealthy', version: '', isLeader: false },
   );
@@ -117,7 +117,7 @@ function outage(
 }
 
 function withOutages(outages: readonly Outage[], entries: readonly TimelineEntry[]): Partial<LiveCluster> {
-  const timeline = [...outages.map(outageEntry), ...entries].sort((a, b) => b.at.localeCompare(a.at));
+  const timeline = [...outages.flatMap(outageEntries), ...entries].sort((a, b) => b.at.localeCompare(a.at));
   return { outages: outages.map(outageRow), timeline };
 }
 
@@ -292,12 +292,38 @@ export const liveSamples = {
         40,
         'etcd1',
         'waiting',
-        'A host is unreachable',
+        'Cannot reach another host',
         'the agent and etcd on etcd3 are unreachable',
         'hostSilent',
       ),
       ...history,
     ],
+  }),
+  hostOff: sample({
+    ...degraded,
+    problems: [
+      problemOf('hostDown', {
+        ...oneFault,
+        cause: 'the host is down, or cut off from the network',
+        detail: 'the agent on etcd3 is unreachable',
+        actions: [
+          taskAction([], 'bring etcd3 back online; the agents then continue automatically'),
+          conditional('if the host is lost', commandAction('coordinator member remove etcd3')),
+        ],
+      }),
+      problemOf('recentOutage', {
+        severity: 'note',
+        cause: 'etcd3 did not serve for 60 to 66 s at about 2026-03-02 08:30:00 UTC (1h ago)',
+        consequence: 'etcd3 rebooted or lost power',
+        actions: [taskAction(['etcd3'], 'check the log of the previous boot', 'journalctl -b -1 -e')],
+      }),
+    ],
+    nodes: [node(0), node(1), unreachableNode(2)],
+    links: links((from, to) => (from === 'etcd3' ? { state: 'unknown', text: '' } : to === 'etcd3' && down)),
+    ...withOutages(
+      [outage(3_600, 60, 'member', 'reboot', ['etcd3']), outage(48, 48, 'member', 'unreachable', ['etcd3'])],
+      history,
+    ),
   }),
   noQuorum: sample({
     serviceVerdict: 'down',
@@ -325,7 +351,7 @@ export const liveSamples = {
       }),
     ],
     nodes: [
-      node(0, { activity: quorumLost }, { health: 'unhealthy', isLeader: false }),
+      node(0, { activity: { ...quorumLost, needsPerson: false } }, { health: 'unhealthy', isLeader: false }),
       unreachableNode(1),
       unreachableNode(2),
     ],

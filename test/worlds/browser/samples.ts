@@ -60,7 +60,9 @@ export const pageSamples = {
       timeline: [],
     },
   ),
-  two: sized(2),
+  two: sized(2, {
+    node: () => ({ database: { sizeBytes: 3 * 1024 ** 2, inUseBytes: 1024 ** 2, quotaBytes: 2 * gibibyte } }),
+  }),
   four: sized(4, {}, { runningCommand: 'restart' }),
   oneWay: sized(5, {
     link: (from, to) => from === 2 && to < 2 && down,

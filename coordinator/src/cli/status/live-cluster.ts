@@ -1,15 +1,15 @@
 /** Converts the result of `status` to the document of the live views. This module has no side effects. */
 
 import { quorum } from '@etcd-agent/etcd';
-import { type HealStatus, type MemberLatency, needsOperator, outageRow } from '@etcd-agent/protocol';
-import type { LiveAgentActivity, LiveCluster, LiveLink, LiveNode } from '../../cluster/live/document.js';
+import { type MemberLatency, outageRow } from '@etcd-agent/protocol';
+import type { LiveCluster, LiveLink, LiveNode } from '../../cluster/live/document.js';
 import { findNetworkPartition, linkState } from '../../cluster/live/network.js';
 import { isRestartPending, pendingRestartText } from '../../cluster/specs/plan/pending-restart.js';
 import type { Diagnosis } from '../../cluster/status/diagnose.js';
-import { repairProgressText } from '../../cluster/status/healing-text.js';
 import { latencyFigureTexts, millisecondText } from '../../cluster/status/latency.js';
 import { headlineText, statusHeadline } from '../../cluster/status/verdict.js';
 import { reachabilityCellText } from '../output/reachability.js';
+import { type ActivityInputs, nodeActivity } from './live-activity.js';
 
 export interface LiveClusterInputs extends Pick<LiveCluster, 'observedAt' | 'runningCommand' | 'timeline'> {
   readonly quotas: ReadonlyMap<string, number | undefined>;
@@ -21,7 +21,7 @@ export function buildLiveCluster(found: Diagnosis, { quotas, ...live }: LiveClus
   const backup = facts.stateDir?.backup;
   const { snapshots, uploads, archive } = found;
   const headline = statusHeadline(found);
-  const nodes = liveNodes(found, quotas);
+  const nodes = liveNodes(found, quotas, live.runningCommand !== null);
   const names = nodes
     .filter(({ address, isRemoved }) => address !== null && !isRemoved)
     .map(({ name }) => name);
@@ -68,18 +68,30 @@ export function buildLiveCluster(found: Diagnosis, { quotas, ...live }: LiveClus
   };
 }
 
-function liveNodes(found: Diagnosis, quotas: LiveClusterInputs['quotas']): LiveNode[] {
+function liveNodes(
+  found: Diagnosis,
+  quotas: LiveClusterInputs['quotas'],
+  isCommandRunning: boolean,
+): LiveNode[] {
   const { facts } = found;
   // A member that has not started has no name, and is not in the topology if `memberRows` could not name it.
   const members = found.members.map((row) => ({ ...row, name: row.name || row.id }));
   const names = [...new Set([...found.agents, ...members].map(({ name }) => name))];
+  const activityInputs: ActivityInputs = {
+    statuses: facts.agents.reports.flatMap(({ node, healing }) =>
+      healing === undefined ? [] : [found.healing.find((each) => each.node === node) ?? healing],
+    ),
+    reachability: found.reachability,
+    hasQuorum: found.verdict !== 'down',
+    isCommandRunning,
+    now: facts.at,
+  };
   return names.map((name) => {
     const agent = found.agents.find((each) => each.name === name);
     const member = members.find((each) => each.name === name);
     const status = facts.observed?.endpoints.find((each) => each.name === name)?.status;
     const pending = agent?.pendingRestart ?? null;
     const noStatusReason = agent === undefined ? 'not in the topology' : 'the agent is not responding';
-    const healing = facts.agents.reports.find(({ node }) => node === name)?.healing;
     return {
       name,
       address: agent?.address ?? null,
@@ -108,10 +120,7 @@ function liveNodes(found: Diagnosis, quotas: LiveClusterInputs['quotas']): LiveN
         version: agent?.version ?? null,
         state: agent?.state ?? noStatusReason,
       },
-      activity:
-        healing === undefined
-          ? { kind: 'unknown', text: noStatusReason }
-          : agentActivity(found.healing.find(({ node }) => node === name) ?? healing, facts.at),
+      activity: nodeActivity(name, activityInputs) ?? { kind: 'unknown', text: noStatusReason },
       pendingRestart: pending !== null && isRestartPending(pending) ? pendingRestartText(pending) : null,
     };
   });
@@ -128,26 +137,4 @@ function liveLatency(latency: MemberLatency | undefined): LiveNode['latency'] {
     figures: raft || requests,
     slow: slow && { cause: slow.cause, figure: slow.figure },
   };
-}
-
-export function agentActivity(status: HealStatus, now: Date): LiveAgentActivity {
-  const { repair, pause, policy, next } = status;
-  // Slowness is shown as the member's state, and blocks no work of the agent.
-  const waiting = status.waiting.filter(({ rule }) => rule !== 'slowMember');
-  if (repair !== null) {
-    const { rule, stage, startedAt } = repair;
-    const forMs = Math.max(0, now.getTime() - Date.parse(startedAt));
-    return { kind: 'repairing', rule, stage, forMs, text: repairProgressText(repair, now) };
-  }
-  if (pause !== null)
-    return {
-      kind: 'paused',
-      text: `until ${pause.until.slice(0, 16).replace('T', ' ')} UTC: ${pause.reason}`,
-    };
-  if (policy?.mode === 'watch') return { kind: 'watchOnly', text: 'reports faults without repairing them' };
-  if (next !== null) return { kind: 'acting', text: next.why };
-  // Later waits are usually symptoms, and the problems cover the others.
-  const wait = waiting.find(needsOperator) ?? waiting[0];
-  if (wait !== undefined) return { kind: 'waiting', needsPerson: needsOperator(wait), text: wait.reason };
-  return { kind: 'idle', text: policy === null ? 'not configured yet' : 'nothing to repair' };
 }

@@ -6,7 +6,7 @@ import type { LiveCluster, LiveStatusDocument } from '../../cluster/live/documen
 import { healStatusOf } from '../../testing/healing.js';
 import { liveSamples } from '../../testing/live-samples.js';
 import { truncateToWidth, wrapToWidth } from '../output/terminal-text.js';
-import { agentActivity } from './live-cluster.js';
+import { agentActivity } from './live-activity.js';
 import { statusChangeFormatter } from './watch-changes.js';
 import { renderWatchFrame } from './watch-frame.js';
 import { repaintChangedRows } from './watch-screen.js';

@@ -91,9 +91,9 @@ export interface LiveNode {
 
 /** What an agent is doing. `text` is a short description for every kind. */
 export type LiveAgentActivity = { readonly text: string } & (
-  | { readonly kind: 'idle' | 'acting' | 'paused' | 'watchOnly' | 'unknown' }
-  /** `needsPerson` is set if the agents cannot end the wait themselves. */
-  | { readonly kind: 'waiting'; readonly needsPerson?: boolean }
+  | { readonly kind: 'idle' | 'acting' | 'paused' | 'watchOnly' }
+  /** `needsPerson` is set on the node with a fault that the agents cannot repair, not on the nodes that report it. */
+  | { readonly kind: 'waiting' | 'unknown'; readonly needsPerson?: boolean }
   | { readonly kind: 'repairing'; readonly rule: string; readonly stage: string; readonly forMs: number }
 );
 

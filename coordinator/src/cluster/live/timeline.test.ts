@@ -75,7 +75,7 @@ test.each(['snapshot', 'upload', 'archive', 'diskBudget'])(
   },
 );
 
-test('an outage is listed among the events at the time when it began', async () => {
+test('an outage is listed among the events at the time when it began, and its recovery at the time when it ended', async () => {
   const timeline = new EventTimeline();
   await timeline.readEvents([agent(0, [10, 30])]);
   const downMs = Date.parse(at(20));
@@ -90,10 +90,14 @@ test('an outage is listed among the events at the time when it began', async () 
     delays: [],
   } as const;
   expect(timeline.entries(false, [outage])).toMatchObject([
+    { at: at(38), kind: 'done', rule: 'recovery', nodes: ['n1'], text: 'the outage lasted 14 to 20 s' },
     { text: '30' },
     { at: at(20), rule: 'outage', nodes: ['n1'], text: expect.stringContaining('14 to 20 s') },
     { text: '10' },
   ]);
+  const { backMs: _, ...ongoing } = outage;
+  const rules = timeline.entries(false, [ongoing, { ...outage, scope: 'election' }]).map(({ rule }) => rule);
+  expect(rules).not.toContain('recovery');
 });
 
 test('only the newest entries are kept', async () => {

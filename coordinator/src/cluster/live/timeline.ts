@@ -1,7 +1,6 @@
 /** Merges the agents' events and the commands in the audit log into one bounded list. */
 import { linuxFiles } from '@etcd-agent/platform';
-import type { Outage } from '@etcd-agent/protocol';
-import { outageEventKind, outageRow, utcText } from '@etcd-agent/protocol';
+import { type Outage, outageEventKind, outageLengthText, outageRow, utcText } from '@etcd-agent/protocol';
 import { type AuditRecord, parseAuditLog } from '../../store/audit/audit-log.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { readEventsAfter, readNewestEvents } from '../events/read-events.js';
@@ -45,7 +44,11 @@ export class EventTimeline {
     const running = isCommandRunning ? this.commands.findLast(({ endedAt }) => !endedAt) : undefined;
     const commands = this.commands.map((record) => commandEntry(record, record === running));
     return mergeEntriesAcrossNodes(
-      newestFirst([...summarizeEvents(this.events), ...commands.reverse(), ...outages.map(outageEntry)]),
+      newestFirst([
+        ...summarizeEvents(this.events),
+        ...commands.reverse(),
+        ...outages.flatMap(outageEntries),
+      ]),
     );
   }
 
@@ -107,7 +110,25 @@ function newestFirst<T extends Pick<TimelineEntry, 'id' | 'at'>>(entries: readon
     .slice(0, liveStatusLimits.timelineEntriesMax);
 }
 
-export function outageEntry(outage: Outage): TimelineEntry {
+/** Returns the recovery, if the outage has ended, and then its start. */
+export function outageEntries(outage: Outage): TimelineEntry[] {
+  const start = outageEntry(outage);
+  const { scope, backMs } = outage;
+  if (backMs === undefined || scope === 'election') return [start];
+  const recovery: TimelineEntry = {
+    ...start,
+    id: `${start.id} recovery`,
+    at: new Date(backMs).toISOString(),
+    kind: 'done',
+    rule: 'recovery',
+    // A member's outage also ends if an operator removes the member.
+    title: scope === 'cluster' ? 'Cluster recovered' : 'Member outage ended',
+    text: `the outage lasted ${outageLengthText(outage)}`,
+  };
+  return [recovery, start];
+}
+
+function outageEntry(outage: Outage): TimelineEntry {
   const { startedAt: at, scope, members: nodes, text } = outageRow(outage);
   const title = { cluster: 'Cluster outage', member: 'Member outage', election: 'Election' }[scope];
   const id = `${title} ${nodes.join()} ${utcText(outage.downMs)}`;

@@ -1,6 +1,6 @@
 /** Each node's health, latency, database size and agent. */
 import type { LiveCluster, LiveNode } from '@etcd-agent/coordinator';
-import { activityState, nodeState, roleOf } from '../model/states.js';
+import { activityState, failedNodesFirst, nodeState, roleOf } from '../model/states.js';
 import { formatSize } from '../model/text.js';
 import { Badge } from './icon.js';
 import { Panel } from './panel.js';
@@ -8,6 +8,10 @@ import { Panel } from './panel.js';
 /** With more nodes than this, routine details are omitted so that all nodes fit on one screen. */
 const detailedNodesMax = 4;
 const nearQuotaPercent = 80;
+/** Below this share of the quota, a bar is too short to show how much of the database is in use. */
+const meterPercentMin = 5;
+
+type DatabaseSizes = NonNullable<LiveNode['database']>;
 
 export function Members({ cluster: { nodes, alarms } }: { cluster: LiveCluster }) {
   const types = [...new Set(alarms.map(({ type }) => type))];
@@ -15,15 +19,17 @@ export function Members({ cluster: { nodes, alarms } }: { cluster: LiveCluster }
     types.length > 0 ? (
       <Badge tone="bad" word={`Alarm: ${types.join(', ')}`} />
     ) : (
-      <span class="aside key" aria-hidden="true">
-        <span class="used">in use</span>
-        <span class="allocated">reclaimable</span>
-      </span>
+      nodes.some(({ database }) => database !== null && hasMeter(database)) && (
+        <span class="aside key" aria-hidden="true">
+          <span class="used">in use</span>
+          <span class="allocated">reclaimable</span>
+        </span>
+      )
     );
   return (
     <Panel id="members" title="Members" aside={aside}>
       <ul class={nodes.length > detailedNodesMax ? 'rows compact' : 'rows'}>
-        {nodes.map((node) => (
+        {failedNodesFirst(nodes).map((node) => (
           <Member key={`${node.name} ${node.address ?? node.member?.id}`} node={node} />
         ))}
       </ul>
@@ -93,11 +99,18 @@ function Latency({ figures, slow }: NonNullable<LiveNode['latency']>) {
 }
 
 /** The solid part of the bar is in use; defragmentation would free the pale part. */
-function Database({ sizeBytes, inUseBytes, quotaBytes }: NonNullable<LiveNode['database']>) {
+function Database(database: DatabaseSizes) {
+  const { sizeBytes, inUseBytes, quotaBytes } = database;
   if (quotaBytes === null || quotaBytes <= 0) return <dd>{formatSize(sizeBytes)}, quota unknown</dd>;
   const percent = Math.floor((100 * sizeBytes) / quotaBytes);
   const width = (bytes: number) => `${Math.min(100, Math.max(1, (100 * bytes) / quotaBytes))}%`;
   const inUse = inUseBytes === null ? undefined : `${formatSize(inUseBytes)} in use`;
+  if (!hasMeter(database)) {
+    const share = `${percent === 0 ? '<1' : percent}% of ${formatSize(quotaBytes)}`;
+    return (
+      <dd class="database small">{[formatSize(sizeBytes), inUse, share].filter(Boolean).join(' · ')}</dd>
+    );
+  }
   const tone = percent >= 100 ? 'bad' : percent >= nearQuotaPercent ? 'warn' : undefined;
   return (
     <dd class={`database ${tone ?? ''}`} title={inUse}>
@@ -112,4 +125,8 @@ function Database({ sizeBytes, inUseBytes, quotaBytes }: NonNullable<LiveNode['d
       <span class="spoken">{inUse}</span>
     </dd>
   );
+}
+
+function hasMeter({ sizeBytes, quotaBytes }: DatabaseSizes): boolean {
+  return quotaBytes !== null && 100 * sizeBytes >= meterPercentMin * quotaBytes;
 }

@@ -1,6 +1,16 @@
 /** Draws the members, the links between them and any partition. */
 import type { LiveCluster } from '@etcd-agent/coordinator';
-import { canvasSize, type NetworkEdge, networkGraphOf, type PositionedNode } from '../model/network.js';
+import type { RefObject } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import {
+  canvasFor,
+  canvasSize,
+  type NetworkEdge,
+  networkGraphOf,
+  nodeRadius,
+  type PositionedNode,
+  type Size,
+} from '../model/network.js';
 import { nodeState, roleOf } from '../model/states.js';
 import { pluralize, shortName } from '../model/text.js';
 import { EdgeLine, edgeLabels, linkText } from './edge-line.js';
@@ -8,8 +18,10 @@ import { Badge, IconShape } from './icon.js';
 import { Panel } from './panel.js';
 
 export function NetworkDiagram({ cluster }: { cluster: LiveCluster }) {
-  const { nodes, edges, sides } = networkGraphOf(cluster);
-  const radius = nodes.length > 5 ? 18 : 26;
+  const drawing = useRef<SVGSVGElement>(null);
+  const canvas = canvasFor(useSize(drawing));
+  const { nodes, edges, sides } = networkGraphOf(cluster, canvas);
+  const radius = nodeRadius(nodes.length, canvas);
   const kinds = (Object.keys(edgeLabels) as NetworkEdge['kind'][]).filter((each) =>
     edges.some(({ kind }) => kind === each),
   );
@@ -23,8 +35,9 @@ export function NetworkDiagram({ cluster }: { cluster: LiveCluster }) {
   return (
     <Panel id="network" title="Network" aside={aside}>
       <svg
+        ref={drawing}
         class="drawing"
-        viewBox={`${-canvasSize.width / 2} ${-canvasSize.height / 2} ${canvasSize.width} ${canvasSize.height}`}
+        viewBox={`${-canvas.width / 2} ${-canvas.height / 2} ${canvas.width} ${canvas.height}`}
         role="img"
         aria-label={`${pluralize(nodes.length, 'node')}, ${leader === undefined ? 'no leader' : `leader ${leader}`}`}
       >
@@ -44,7 +57,7 @@ export function NetworkDiagram({ cluster }: { cluster: LiveCluster }) {
             </g>
           ))}
         {nodes.map((placed, index) => (
-          <Node key={index} placed={placed} radius={radius} />
+          <Node key={index} placed={placed} radius={radius} isCrowded={nodes.length > 5} />
         ))}
       </svg>
       <ul class="legend" aria-hidden="true">
@@ -71,19 +84,35 @@ export function NetworkDiagram({ cluster }: { cluster: LiveCluster }) {
   );
 }
 
+function useSize(element: RefObject<Element | null>): Size {
+  const [size, setSize] = useState<Size>(canvasSize);
+  useLayoutEffect(() => {
+    const observer = new ResizeObserver(([entry]) => entry && setSize(entry.contentRect));
+    if (element.current !== null) observer.observe(element.current);
+    return () => observer.disconnect();
+  }, [element]);
+  return size;
+}
+
 /** Shades one side of a partition. A wide, rounded stroke pads the polygon. */
 function Side({ side, radius }: { side: readonly PositionedNode[]; radius: number }) {
   const corners = side.map(({ x, y }) => `${x} ${y}`);
   return <path class="side" d={`M${corners.join('L')}z`} stroke-width={2 * radius + 20} />;
 }
 
-function Node({ placed: { node, x, y }, radius }: { placed: PositionedNode; radius: number }) {
+interface NodeProps {
+  readonly placed: PositionedNode;
+  readonly radius: number;
+  readonly isCrowded: boolean;
+}
+
+function Node({ placed: { node, x, y }, radius, isCrowded }: NodeProps) {
   const { tone, word } = nodeState(node);
   const role = roleOf(node);
   const caption = [role, tone === 'good' ? undefined : word.toLowerCase()].filter(Boolean).join(', ');
   // Labels are on the outer side of the ring, away from the links.
   const nameY = y < -1 ? -radius - (caption === '' ? 14 : 28) : radius + 23;
-  const nameX = radius > 20 ? 0 : x / 12;
+  const nameX = isCrowded ? x / 12 : 0;
   return (
     <g class={`node ${tone} ${role ?? ''}`} transform={`translate(${x} ${y})`} data-node={node.name}>
       <title>{[node.name, role, word].filter(Boolean).join(', ')}</title>
@@ -99,7 +128,7 @@ function Node({ placed: { node, x, y }, radius }: { placed: PositionedNode; radi
         </g>
       )}
       <text class="name" x={nameX} y={nameY}>
-        {shortName(node.name, radius > 20 ? 13 : 10)}
+        {shortName(node.name, isCrowded ? 10 : 13)}
       </text>
       <text class="caption" x={nameX} y={nameY + 14}>
         {caption}

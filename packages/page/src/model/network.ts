@@ -26,19 +26,48 @@ export interface NetworkGraph {
   readonly sides: readonly (readonly PositionedNode[])[];
 }
 
-/** The origin is the center of the drawing. */
-export const canvasSize = { width: 420, height: 400 } as const;
+export interface Size {
+  readonly width: number;
+  readonly height: number;
+}
+
+/** The full size. The origin is the center of the drawing. */
+export const canvasSize: Size = { width: 420, height: 400 };
+/** Labels would overlap on a smaller canvas, so it is scaled down instead. */
+const canvasSizeMin: Size = { width: 360, height: 190 };
+/** The height of a node's two labels. */
+const labelsHeight = 42;
+
+/** In a small panel, the ring shrinks and the labels keep their size. */
+export function canvasFor({ width, height }: Size): Size {
+  return {
+    width: Math.min(canvasSize.width, Math.max(canvasSizeMin.width, width)),
+    height: Math.min(canvasSize.height, Math.max(canvasSizeMin.height, height)),
+  };
+}
+
+export function nodeRadius(count: number, canvas: Size): number {
+  const isLow = canvas.height < 280;
+  if (count > 5) return isLow ? 12 : 18;
+  return isLow ? 16 : 26;
+}
 
 /** Extra space between the sides of a partition, in units of the distance between neighbors. */
 const partitionGap = 0.4;
 
-export function networkGraphOf({ nodes, links, partition }: LiveCluster): NetworkGraph {
+export function networkGraphOf(
+  { nodes, links, partition }: LiveCluster,
+  canvas: Size = canvasSize,
+): NetworkGraph {
   const sideOf = ({ name }: LiveNode) => partition.findIndex((names) => names.includes(name));
   const ordered = nodes.filter(({ isRemoved }) => !isRemoved).toSorted((a, b) => sideOf(a) - sideOf(b));
   const sides = [...new Set(ordered.map(sideOf))];
   const gap = sides.length > 1 && ordered.length > 4 ? partitionGap : 0;
   const slots = ordered.map((node, index) => index + gap * sides.indexOf(sideOf(node)));
-  const points = ring(slots.map((slot) => slot / (ordered.length + gap * sides.length)));
+  const points = ring(
+    slots.map((slot) => slot / (ordered.length + gap * sides.length)),
+    canvas,
+  );
   const positioned = ordered.map((node, index) => ({ node, ...points[index]! }));
   const edges = positioned.flatMap((a, index) =>
     positioned.slice(index + 1).flatMap((b): NetworkEdge[] => {
@@ -59,16 +88,19 @@ export function networkGraphOf({ nodes, links, partition }: LiveCluster): Networ
 }
 
 /** Places points clockwise on an ellipse, by fractions of a turn, and centers them vertically. */
-function ring(turns: readonly number[]): Point[] {
+function ring(turns: readonly number[], canvas: Size): Point[] {
   if (turns.length === 1) return [{ x: 0, y: 0 }];
-  const [radiusX, radiusY] = turns.length <= 4 ? [138, 138] : [152, 144];
+  const radiusX = (turns.length <= 4 ? 138 : 152) - (canvasSize.width - canvas.width) / 2;
+  const radiusY = turns.length <= 4 ? 138 : 144;
   const start = { 2: -0.25, 4: -0.125 }[turns.length] ?? 0;
   const points = turns
     .map((turn) => 2 * Math.PI * (turn + start))
     .map((angle) => ({ x: radiusX * Math.sin(angle), y: -radiusY * Math.cos(angle) }));
   const heights = points.map(({ y }) => y);
   const middle = (Math.min(...heights) + Math.max(...heights)) / 2;
-  return points.map(({ x, y }) => ({ x, y: y - middle }));
+  const yMax = canvas.height / 2 - nodeRadius(turns.length, canvas) - labelsHeight;
+  const scaleY = Math.min(1, yMax / (Math.max(...heights) - middle));
+  return points.map(({ x, y }) => ({ x, y: (y - middle) * scaleY }));
 }
 
 function edgeBetween(

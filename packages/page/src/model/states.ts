@@ -42,7 +42,7 @@ const activityStates: Readonly<Record<LiveAgentActivity['kind'] | 'blocked', Dis
 };
 
 export function activityState(activity: LiveAgentActivity): DisplayState {
-  return activityStates[activity.kind === 'waiting' && activity.needsPerson ? 'blocked' : activity.kind];
+  return activityStates['needsPerson' in activity && activity.needsPerson ? 'blocked' : activity.kind];
 }
 
 export function nodeState({ isRemoved, member, latency, agent, activity }: LiveNode): DisplayState {
@@ -57,6 +57,17 @@ export function nodeState({ isRemoved, member, latency, agent, activity }: LiveN
     return agent.connected ? { tone: 'good', word: 'Healthy' } : { tone: 'warn', word: 'No agent' };
   if (member.version !== '') return { tone: 'bad', word: 'Unhealthy' };
   return { tone: 'bad', word: agent.connected ? 'Down' : 'Unreachable' };
+}
+
+/** Failed nodes come first, so that a short panel cannot hide them. Otherwise, the topology's order is kept. */
+export function failedNodesFirst(nodes: readonly LiveNode[]): LiveNode[] {
+  const rank = (node: LiveNode): number => {
+    const { tone } = nodeState(node);
+    // Without a quorum, the survivors are unhealthy too.
+    if (tone === 'bad') return node.agent.connected ? 1 : 0;
+    return tone === 'warn' || tone === 'busy' || activityState(node.activity).tone === 'bad' ? 2 : 3;
+  };
+  return nodes.toSorted((a, b) => rank(a) - rank(b));
 }
 
 export function roleOf({ member }: LiveNode): 'leader' | 'learner' | undefined {
