@@ -36,6 +36,7 @@ beforeAll(async () => {
 
 test('adopt inspect finds Patroni in any namespace, and reports a stacked etcd only for its static pods', async () => {
   await register('/x/y/db/');
+  await world.etcdctl('put', '/x/y/db/leader', 'pg1', `--lease=${lease}`);
   await world.put('/x/y/db/config', '{"ttl":"40","retry_timeout":15,"pause":false}');
   await world.etcdctl('put', '/other/members/a', '{"role":"web"}', `--lease=${lease}`);
   const { ids, findings, patroni } = await inspect();
@@ -45,7 +46,8 @@ test('adopt inspect finds Patroni in any namespace, and reports a stacked etcd o
   expect(patroni).toEqual([
     {
       prefix: '/x/y/db/',
-      members: [{ name: 'pg1', version: '3.0.2' }],
+      members: [{ name: 'pg1', version: '3.0.2', hosts: ['pg'] }],
+      primary: 'pg1',
       ttlSeconds: 40,
       loopWaitSeconds: 10,
       retryTimeoutSeconds: 15,

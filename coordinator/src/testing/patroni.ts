@@ -9,7 +9,8 @@ export function patroniOf(
 ): RunningPatroni {
   return {
     prefix: '/service/db/',
-    members: versions.map((version, at) => ({ name: `pg${at}`, version })),
+    members: versions.map((version, at) => ({ name: `pg${at}`, version, hosts: [] })),
+    primary: null,
     ttlSeconds: 30,
     loopWaitSeconds: 10,
     retryTimeoutSeconds: 10,
@@ -31,6 +32,10 @@ export function etcdOf(version: string, changes: Partial<EtcdSetup> = {}): EtcdS
   };
 }
 
-export function patroniRegistration(version: string): string {
-  return JSON.stringify({ conn_url: 'postgres://pg/postgres', api_url: 'http://pg/patroni', version });
+export function patroniRegistration(version: string, host = 'pg'): string {
+  return JSON.stringify({
+    conn_url: `postgres://${host}/postgres`,
+    api_url: `http://${host}/patroni`,
+    version,
+  });
 }

@@ -1,4 +1,5 @@
 /** Finds the Patroni clusters in a running etcd. */
+import { isIP } from 'node:net';
 import { decodeLatin1, formatKey, parseJsonObject, patroniPrefix } from '@etcd-agent/etcd';
 import type { LiveKeyReader } from '../members/live-key-reader.js';
 import type { PatroniMember, PatroniSearch, RunningPatroni } from './plan/facts.js';
@@ -18,29 +19,31 @@ export async function findPatroniClusters(reader: LiveKeyReader): Promise<Patron
     const value = decodeLatin1(stored.value);
     const prefix = patroniPrefix(key, value);
     if (prefix === undefined) return;
-    const { version } = parseJsonObject(value) ?? {};
+    const { version, conn_url: connUrl, api_url: apiUrl } = parseJsonObject(value) ?? {};
     const member = {
       name: printable(key.slice(key.lastIndexOf('/') + 1)),
       version: typeof version === 'string' && /^[\w.+-]{1,30}$/.test(version) ? version : null,
+      hosts: [...new Set([connUrl, apiUrl].flatMap(hostOf))],
     };
     members.set(prefix, [...(members.get(prefix) ?? []), member]);
   });
 
-  const configs = new Map<string, string>();
+  const values = new Map<string, string>();
   await reader.read(
-    [...members.keys()].map((prefix) => `${prefix}config`),
-    ({ key, value }) => configs.set(decodeLatin1(key), decodeLatin1(value)),
+    [...members.keys()].flatMap((prefix) => [`${prefix}config`, `${prefix}leader`]),
+    ({ key, value }) => values.set(decodeLatin1(key), decodeLatin1(value)),
   );
   const clusters = [...members].map(([prefix, running]) => ({
     prefix: printable(prefix),
     members: running,
-    ...settingsIn(configs.get(`${prefix}config`) ?? ''),
+    primary: printable(values.get(`${prefix}leader`) ?? '') || null,
+    ...settingsIn(values.get(`${prefix}config`) ?? ''),
   }));
   return { clusters, problem: reader.problem ?? null };
 }
 
 /** Applies Patroni's defaults. Like Patroni, accepts numbers and booleans as strings. */
-function settingsIn(config: string): Omit<RunningPatroni, 'prefix' | 'members'> {
+function settingsIn(config: string): Omit<RunningPatroni, 'prefix' | 'members' | 'primary'> {
   const settings = parseJsonObject(config) ?? {};
   const isOn = (name: string): boolean => /^(true|on|yes|1)$/i.test(String(settings[name]));
   const seconds = (name: string, fallback: number): number => Number(settings[name]) || fallback;
@@ -51,6 +54,13 @@ function settingsIn(config: string): Omit<RunningPatroni, 'prefix' | 'members'> 
     isPaused: isOn('pause'),
     hasFailsafeMode: isOn('failsafe_mode'),
   };
+}
+
+/** Returns nothing unless the URL has a valid address or DNS name, because any client may have written it. */
+function hostOf(url: unknown): string[] {
+  if (typeof url !== 'string' || !URL.canParse(url)) return [];
+  const host = new URL(url).hostname.replace(/^\[|\]$/g, '').toLowerCase();
+  return isIP(host) !== 0 || /^[a-z0-9.-]{1,253}$/.test(host) ? [host] : [];
 }
 
 function printable(latin1: string): string {

@@ -9,7 +9,7 @@ import type { Cluster } from '../record/open-cluster.js';
 import { readClusterRecord } from '../record/open-cluster.js';
 import { findPatroniClusters } from './find-patroni.js';
 import { findConflictsOfChange, type PatroniConflict } from './plan/conflicts.js';
-import { type EtcdSetup, etcdSetupOf, type PatroniObservation } from './plan/facts.js';
+import { type EtcdSetup, etcdSetupOf, type PatroniObservation, type PatroniSearch } from './plan/facts.js';
 
 interface ObservedMember {
   readonly node: string;
@@ -25,7 +25,18 @@ export async function observePatroni(
   const nodeAddresses = cluster.nodeAddresses.filter(({ name }) =>
     members.some(({ node, healthy }) => node === name && healthy),
   );
-  const search = await LiveKeyReader.open({ ...cluster, nodeAddresses }).then(
+  const search = await searchPatroni({ ...cluster, nodeAddresses });
+  const access =
+    search.clusters.length === 0
+      ? undefined
+      : await tryReadAuthState({ ...cluster, nodeAddresses }, await readClusterRecord(cluster.state));
+  const facts = { versions: runningVersions(members), authentication: authenticationOf(access) };
+  return { search, etcd: etcdSetupOf(cluster.topology, facts) };
+}
+
+/** Does not throw if etcd fails. */
+export function searchPatroni(cluster: Pick<Cluster, 'state' | 'nodeAddresses'>): Promise<PatroniSearch> {
+  return LiveKeyReader.open(cluster).then(
     (reader) => findPatroniClusters(reader).finally(() => reader.close()),
     (error: unknown) => {
       // A repair through the agents does not need the operator's certificate.
@@ -33,12 +44,6 @@ export async function observePatroni(
       return { clusters: [], problem: error.parts.what };
     },
   );
-  const access =
-    search.clusters.length === 0
-      ? undefined
-      : await tryReadAuthState({ ...cluster, nodeAddresses }, await readClusterRecord(cluster.state));
-  const facts = { versions: runningVersions(members), authentication: authenticationOf(access) };
-  return { search, etcd: etcdSetupOf(cluster.topology, facts) };
 }
 
 /** For a change that stops members but keeps their settings. It needs no observation of the members. */

@@ -15,25 +15,28 @@ export async function restartHandler(
   context: CommandContext,
   flags: CliOptions<'restart'>,
 ): Promise<CommandView> {
+  const { reboot } = flags;
   const canary = flags.canary === undefined ? undefined : { node: flags.canary, soakMs: flags.soakMs };
   const {
     kind,
     plan: { nodes },
     observed: { state, agents },
     notes,
+    warnings,
   } = await runChange(context, restartChange(context, { ...flags, canary }), flags);
   if (kind === 'declined') throw declinedFailure();
   if (nodes.length === 0)
     return {
-      document: { kind: 'Restart', outcome: 'nothingToDo', members: [] },
+      document: { kind: 'Restart', outcome: 'nothingToDo', reboot, members: [], warnings },
       table: 'no member has a pending restart',
     };
   const order = sortLeaderLast(state.members, nodes).sort(
     (a, b) => Number(b.node === flags.canary) - Number(a.node === flags.canary),
   );
   const members = order.map(({ node }) => ({ node, pending: agents.get(node)?.pending ?? null }));
-  const document = { kind: 'Restart', outcome: kind, members };
-  if (kind === 'done') return { document, table: `restarted: ${nodes.join(', ')}` };
+  const document = { kind: 'Restart', outcome: kind, reboot, members, warnings };
+  if (kind === 'done')
+    return { document, table: `${reboot ? 'rebooted' : 'restarted'}: ${nodes.join(', ')}` };
   return {
     document,
     table: renderTable(
@@ -45,7 +48,7 @@ export async function restartHandler(
       ]),
     ),
     notes: [
-      'members are restarted in this order, one at a time',
+      `${reboot ? 'the hosts are rebooted' : 'members are restarted'} in this order, one at a time`,
       ...notes,
       nextStep(rerunCommandWithoutDryRun()),
     ],

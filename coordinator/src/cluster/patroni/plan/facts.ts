@@ -6,6 +6,8 @@ import type { Topology } from '../../../store/topology/read.js';
 export interface PatroniMember {
   readonly name: string;
   readonly version: string | null;
+  /** The addresses or DNS names of its PostgreSQL server and its REST API. */
+  readonly hosts: readonly string[];
 }
 
 /** A Patroni cluster with at least one running member. */
@@ -13,6 +15,8 @@ export interface RunningPatroni {
   /** The printable prefix of its keys, such as `/service/db/`. */
   readonly prefix: string;
   readonly members: readonly PatroniMember[];
+  /** The name of the member that holds the leader lock. */
+  readonly primary: string | null;
   readonly ttlSeconds: number;
   readonly loopWaitSeconds: number;
   readonly retryTimeoutSeconds: number;

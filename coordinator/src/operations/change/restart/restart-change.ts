@@ -14,6 +14,7 @@ import { observeForRestart } from '../../rolling/observe-restarts.js';
 import { downtimeWarning } from '../../rolling/plan/check-restarts.js';
 import { restartMembers } from '../../rolling/restart-members.js';
 import type { Change } from '../../runner/change.js';
+import { checkPatroniPrimaries } from './check-primaries.js';
 import type { RestartObservation, RestartPlan, RestartRequest } from './plan/plan-restart.js';
 import { planRestart } from './plan/plan-restart.js';
 
@@ -50,23 +51,21 @@ export function restartChange(
     },
     plan: (observed) => planRestart(request, observed),
     outline({ nodes }, { maintenance: { cluster, nodeAddresses } }) {
-      const names = `${reboot ? 'the hosts ' : ''}${nodes.join(', ')}`;
+      const hosts = nodes.length === 1 ? 'the host ' : 'the hosts ';
+      const names = `${reboot ? hosts : ''}${nodes.join(', ')}`;
       return {
-        steps: nodes.length === 0 ? [] : [`restart ${names}, one at a time, the leader last`],
+        steps:
+          nodes.length === 0
+            ? []
+            : [`${reboot ? 'reboot' : 'restart'} ${names}, one at a time, the leader last`],
         nodes,
         resume: resume(nodes),
         confirmation: {
-          question: `${downtimeWarning(nodeAddresses)}Restart ${names} in cluster ${cluster.topology.name}${nodes.length === 1 ? '' : ', one at a time'}?`,
+          question: `${downtimeWarning(nodeAddresses)}${reboot ? 'Reboot' : 'Restart'} ${names} in cluster ${cluster.topology.name}${nodes.length === 1 ? '' : ', one at a time'}?`,
         },
       };
     },
-    rehearse({ changed }, { maintenance: { cluster, nodeAddresses }, connections }) {
-      if (changed.length > 0)
-        return rehearseTopology(context, { connections, topology: cluster.topology, nodes: changed });
-      // A member that restarts during a DNS outage cannot reconnect to its peers.
-      if (dnsNamesOf(nodeAddresses).length === 0) return undefined;
-      return checkNameResolution(context.stateDir, connections.links).then(() => []);
-    },
+    rehearse: (plan, observed) => (reboot ? rehearseReboot : rehearseRestart)(context, plan, observed),
     async execute({ nodes, repairs }, { maintenance, connections }, operation) {
       // Make sure that the agents have the latest configuration. The plan has decided whether one may be unreachable.
       await operation.step('update the agents', () =>
@@ -87,4 +86,26 @@ export function restartChange(
       });
     },
   };
+}
+
+function rehearseRestart(
+  context: CommandContext,
+  { changed }: RestartPlan,
+  { maintenance: { cluster, nodeAddresses }, connections }: RestartObservation,
+): Promise<readonly string[]> | undefined {
+  if (changed.length > 0)
+    return rehearseTopology(context, { connections, topology: cluster.topology, nodes: changed });
+  // A member that restarts during a DNS outage cannot reconnect to its peers.
+  if (dnsNamesOf(nodeAddresses).length === 0) return undefined;
+  return checkNameResolution(context.stateDir, connections.links).then(() => []);
+}
+
+async function rehearseReboot(
+  context: CommandContext,
+  plan: RestartPlan,
+  observed: RestartObservation,
+): Promise<readonly string[]> {
+  const warnings = (await rehearseRestart(context, plan, observed)) ?? [];
+  const links = observed.connections.links.filter(({ nodeAddress }) => plan.nodes.includes(nodeAddress.name));
+  return [...warnings, ...(await checkPatroniPrimaries(observed.maintenance, links))];
 }
