@@ -25,6 +25,15 @@ export const dashboardScenarios: Readonly<Record<string, DashboardScenario>> = {
     count: 1,
     states: ['Healthy', 'Healthy', 'Unreachable'],
   },
+  'names a drained host that is off, and does not count it': {
+    stage(cluster) {
+      cluster.set('drain_end_timestamp_seconds{peer="n2"}', 1_800);
+      cluster.hostDown('n2');
+      report(cluster, 'hostSilent', ['n0', 'n1']);
+    },
+    count: 0,
+    states: ['Healthy', 'Healthy', 'Drained'],
+  },
   'counts two hosts that are off, and not the survivor without a quorum': {
     stage(cluster) {
       cluster.hostDown('n1');

@@ -34,6 +34,11 @@ test('a host that is off during a command or a pause needs no operator', () => {
   expect(needingOperator({ statuses: oneHostOff.statuses.map((each) => ({ ...each, pause })) })).toEqual([]);
 });
 
+test('a host that is off needs no operator while it is drained', () => {
+  expect(needingOperator({ drainedNode: 'n2' })).toEqual([]);
+  expect(needingOperator({ drainedNode: 'n1' })).toEqual(['n2']);
+});
+
 test('a survivor without a quorum needs an operator only if no host is down', () => {
   const lost = { statuses: [waiting('n0', { rule: 'quorumLost', reason: 'reads fail' })], hasQuorum: false };
   expect(needingOperator({ ...lost, reachability: [down('n1'), down('n2')] })).toEqual(['n1', 'n2']);

@@ -16,16 +16,18 @@ export interface ActivityInputs {
   readonly reachability: readonly Pick<Reachability, 'node' | 'agent' | 'etcd'>[];
   readonly hasQuorum: boolean;
   readonly isCommandRunning: boolean;
+  readonly drainedNode?: string | undefined;
   readonly now: Date;
 }
 
 /** Returns undefined if the node's agent did not respond, and the other agents do not report its host as down. */
 export function nodeActivity(name: string, inputs: ActivityInputs): LiveAgentActivity | undefined {
-  const { statuses, reachability, hasQuorum, isCommandRunning, now } = inputs;
+  const { statuses, reachability, hasQuorum, isCommandRunning, drainedNode, now } = inputs;
   const status = statuses.find(({ node }) => node === name);
   if (status === undefined) {
     if (!isHostDown(name, inputs)) return undefined;
-    const isPlanned = hasQuorum && (isCommandRunning || statuses.some(({ pause }) => pause !== null));
+    const isPlanned =
+      hasQuorum && (isCommandRunning || name === drainedNode || statuses.some(({ pause }) => pause !== null));
     return { kind: 'unknown', needsPerson: !isPlanned, text: 'the other agents cannot reach this host' };
   }
   const reportedByOthers = statuses

@@ -84,6 +84,7 @@ function liveNodes(
     reachability: found.reachability,
     hasQuorum: found.verdict !== 'down',
     isCommandRunning,
+    drainedNode: found.drain?.node,
     now: facts.at,
   };
   return names.map((name) => {
@@ -122,6 +123,7 @@ function liveNodes(
       },
       activity: nodeActivity(name, activityInputs) ?? { kind: 'unknown', text: noStatusReason },
       pendingRestart: pending !== null && isRestartPending(pending) ? pendingRestartText(pending) : null,
+      ...(found.drain?.node === name && { drainedUntil: found.drain.until }),
     };
   });
 }

@@ -87,6 +87,8 @@ export interface LiveNode {
   readonly agent: { readonly connected: boolean; readonly version: string | null; readonly state: string };
   readonly activity: LiveAgentActivity;
   readonly pendingRestart: string | null;
+  /** Set while the host is drained. */
+  readonly drainedUntil?: string;
 }
 
 /** What an agent is doing. `text` is a short description for every kind. */

@@ -1,7 +1,7 @@
 /** Each node's health, latency, database size and agent. */
 import type { LiveCluster, LiveNode } from '@etcd-agent/coordinator';
 import { activityState, failedNodesFirst, nodeState, roleOf } from '../model/states.js';
-import { formatSize } from '../model/text.js';
+import { formatDate, formatSize, formatTime } from '../model/text.js';
 import { Badge } from './icon.js';
 import { Panel } from './panel.js';
 
@@ -38,7 +38,7 @@ export function Members({ cluster: { nodes, alarms } }: { cluster: LiveCluster }
 }
 
 function Member({ node }: { node: LiveNode }) {
-  const { name, address, member, latency, database, activity, pendingRestart } = node;
+  const { name, address, member, latency, database, activity, pendingRestart, drainedUntil } = node;
   const role = roleOf(node);
   const facts = [address, member?.version && `etcd ${member.version}`, member?.id]
     .filter(Boolean)
@@ -73,6 +73,14 @@ function Member({ node }: { node: LiveNode }) {
             · {activity.text}
           </dd>
         </div>
+        {drainedUntil !== undefined && (
+          <div>
+            <dt>Drained</dt>
+            <dd>
+              until {formatDate(new Date(drainedUntil))} {formatTime(new Date(drainedUntil))}
+            </dd>
+          </div>
+        )}
         {pendingRestart !== null && (
           <div>
             <dt>Restart</dt>

@@ -45,9 +45,18 @@ export function activityState(activity: LiveAgentActivity): DisplayState {
   return activityStates['needsPerson' in activity && activity.needsPerson ? 'blocked' : activity.kind];
 }
 
-export function nodeState({ isRemoved, member, latency, agent, activity }: LiveNode): DisplayState {
+export function nodeState({
+  isRemoved,
+  member,
+  latency,
+  agent,
+  activity,
+  drainedUntil,
+}: LiveNode): DisplayState {
   if (isRemoved) return { tone: 'paused', word: 'Removed' };
   if (activity.kind === 'repairing') return { tone: 'busy', word: 'Repairing' };
+  if (drainedUntil !== undefined)
+    return { tone: 'paused', word: member?.health === 'healthy' ? 'Drained' : 'Down, drained' };
   if (member?.health === 'notTaken') return { tone: 'unknown', word: 'Not adopted' };
   if (member === null) return { tone: 'unknown', word: agent.connected ? 'Not a member' : 'Unreachable' };
   if (member.health === 'unstarted') return { tone: 'warn', word: 'Not started' };
@@ -65,7 +74,12 @@ export function failedNodesFirst(nodes: readonly LiveNode[]): LiveNode[] {
     const { tone } = nodeState(node);
     // Without a quorum, the survivors are unhealthy too.
     if (tone === 'bad') return node.agent.connected ? 1 : 0;
-    return tone === 'warn' || tone === 'busy' || activityState(node.activity).tone === 'bad' ? 2 : 3;
+    return tone === 'warn' ||
+      tone === 'busy' ||
+      node.drainedUntil !== undefined ||
+      activityState(node.activity).tone === 'bad'
+      ? 2
+      : 3;
   };
   return nodes.toSorted((a, b) => rank(a) - rank(b));
 }

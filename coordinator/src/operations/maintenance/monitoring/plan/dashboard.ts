@@ -16,9 +16,10 @@ const blocked = (matchers: string): string =>
 const firstOf = (...exprs: string[]): string => exprs.map((expr) => `(${expr})`).join(' or ');
 
 const hostDown = `${aboutPeers(`${agent('peer_agent_up')} + ${agent('peer_member_healthy')}`)} == 0`;
+const drained = aboutPeers(agent('drain_end_timestamp_seconds'));
 /** `person_needed` is set on the agents that report a fault, which are the survivors if the fault is another host's. */
 const needsOperator = firstOf(
-  hostDown,
+  `${hostDown} unless on (node) ${drained}`,
   `${aboutPeers(agent('peer_repeated_outages'))} == 1`,
   blocked('rule!~"hostSilent|repeatedOutages|quorumLost"'),
   blocked('cause="linkDown"'),
@@ -27,8 +28,9 @@ const needsOperator = firstOf(
 const serves = `max by (node) (${agent('member_healthy')} or ${aboutPeers(agent('peer_member_healthy'))})`;
 /** Worst first. A node has the first state whose expression returns it. */
 const nodeStates: Readonly<Record<string, string>> = {
-  Unreachable: hostDown,
+  Unreachable: `${hostDown} unless on (node) ${drained}`,
   'Needs an operator': needsOperator,
+  Drained: drained,
   'Not serving': `${serves} == 0`,
   'No agent': `${aboutPeers(agent('peer_agent_up'))} == 0`,
   Healthy: serves,
