@@ -9,6 +9,7 @@ import {
   type RpcClient,
   type RpcParams,
 } from '@etcd-agent/protocol';
+import { shellQuote } from '@etcd-agent/protocol/shell-quote';
 import { blocked } from '../../drain/plan/plan-drain.js';
 import { type AgentConfig, agentPaths, listenHost, listenPort } from '../../host/config.js';
 import { drainFile } from '../../host/state/drain-record.js';
@@ -93,7 +94,7 @@ async function readLocalNode(config: AgentConfig): Promise<LocalNode> {
   } catch (error) {
     const isDenied = error instanceof FileError && error.code === 'EACCES';
     throw isDenied
-      ? Object.assign(error, { next: `sudo etcd-agent ${process.argv.slice(2).join(' ')}` })
+      ? Object.assign(error, { next: `sudo etcd-agent ${process.argv.slice(2).map(shellQuote).join(' ')}` })
       : error;
   }
 }

@@ -133,6 +133,15 @@ test('a member that serves but that the coordinator cannot reach is not shown as
   expect(nodeState({ ...node, member })).toEqual({ tone: 'warn', word: 'Unreachable' });
 });
 
+test('a drained node is marked as such, and not as failed while its host is off', () => {
+  const node = { ...healthy.nodes[0]!, drainedUntil: '2026-03-02T10:00:00.000Z' };
+  const member = { ...node.member!, health: 'unhealthy', version: '' } as const;
+  expect([nodeState(node), nodeState({ ...node, member })]).toEqual([
+    { tone: 'paused', word: 'Drained' },
+    { tone: 'paused', word: 'Down, drained' },
+  ]);
+});
+
 test('a cause gets a capital first letter, unless it starts with a name', () => {
   expect(['the disk', 'etcd1 is down'].map(sentenceCase)).toEqual(['The disk', 'etcd1 is down']);
 });

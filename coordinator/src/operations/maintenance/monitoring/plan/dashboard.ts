@@ -65,7 +65,7 @@ const rows: readonly (readonly Panel[])[] = [
   ],
   [
     stat('Nodes', `sort(${nodeState})`, {
-      colors: ['red', [2, 'orange'], [4, 'green']],
+      colors: ['red', [2, 'orange'], [5, 'green']],
       names: Object.keys(nodeStates),
       legend: '{{node}}',
     }),
