@@ -34,6 +34,7 @@ export class StartDelays {
   readonly #servingSinceMs = new Map<string, number>();
   readonly #returnedMs = new Map<string, number>();
   #leader: string | undefined;
+  #servedTerm = 0;
 
   constructor(
     private readonly cluster: SimCluster,
@@ -63,6 +64,7 @@ export class StartDelays {
       leader !== undefined && serving.includes(leader) && serving.length >= majority(nodes.length);
     if (!hasQuorum || leader !== this.#leader) this.#servingSinceMs.clear();
     this.#leader = leader;
+    if (hasQuorum) this.#servedTerm = etcd.disk(leader)?.hardState.term ?? 0;
     for (const node of nodes)
       noteSince(this.#servingSinceMs, node, hasQuorum && serving.includes(node), nowMs);
     for (const [node, absence] of this.#absences) {
@@ -89,16 +91,19 @@ export class StartDelays {
   }
 
   #mayWait(node: string): boolean {
-    const { nodes, clock } = this.cluster;
+    const { nodes, clock, etcd } = this.cluster;
     const missing = nodes.filter((other) => !this.#agentRuns(other));
     if (missing.length + 1 < majority(nodes.length)) return false;
     const hasServedWithout = (witness: string, absent: string): boolean => {
       const servedMs = this.#absences.get(absent)?.witnesses.get(witness);
       return servedMs !== undefined && clock.nowMs - servedMs < quorumAgeMsMax;
     };
+    // Without pre-vote, a member that runs without a quorum raises its term, so its WAL seems newer than the witness knows.
+    const termOf = (name: string): number => etcd.disk(name)?.hardState.term ?? 0;
     return !nodes.some(
       (witness) =>
-        hasServedWithout(witness, node) || missing.every((other) => hasServedWithout(witness, other)),
+        (hasServedWithout(witness, node) && termOf(node) <= this.#servedTerm) ||
+        missing.every((other) => hasServedWithout(witness, other)),
     );
   }
 

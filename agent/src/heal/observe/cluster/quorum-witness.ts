@@ -2,11 +2,12 @@
  * Commits a barrier while a voter is absent, which proves that a majority has all of that voter's writes. It runs in the
  * background, because a poll waits for the absent host, and the next host may leave within seconds.
  */
-import { EtcdError } from '@etcd-agent/etcd';
+import { EtcdError, type MemberId } from '@etcd-agent/etcd';
 import { ignoreErrors } from '@etcd-agent/platform';
 import type { LastQuorum, PeerView } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import type { StoredIdentity } from '../../../host/state/store.js';
+import { nodeOf } from '../derive-state.js';
 import { observeTimeoutMs } from './etcd-clients.js';
 import { type ClusterPoll, LastQuorumTracker } from './last-quorum.js';
 
@@ -67,7 +68,7 @@ export class QuorumWitness {
     if (admin === undefined || spec.hold !== undefined) return;
     const before = await admin.status();
     if (before.clusterId !== spec.cluster.clusterId || before.isLearner || before.leader === 'none') return;
-    const views = await this.queryViews(poll);
+    const views = await this.queryViews(poll, before.leader);
     const leader =
       before.leader === before.memberId ? 'local' : views.find(({ memberId }) => memberId === before.leader);
     const agreed = leader === undefined ? [] : this.tracker.agreedAbsences(views, leader);
@@ -84,10 +85,12 @@ export class QuorumWitness {
         this.host.log.info({ absent: node, ...position }, 'a majority has all writes of an absent member');
   }
 
-  /** The views in the poll may predate the absence. */
-  private async queryViews({ spec, identity, observation }: Poll): Promise<PeerView[]> {
+  /** The views in the poll may predate the absence, and the leader's host may have booted since. */
+  private async queryViews({ spec, identity, observation }: Poll, leader: MemberId): Promise<PeerView[]> {
+    const members = observation.endpoints.find(({ node }) => node === spec.node)?.list ?? [];
+    const leading = members.filter(({ id }) => id === leader).map((member) => nodeOf(spec, member));
     const reachable = spec.agents.filter(({ name }) =>
-      observation.peers.some(({ node, kind }) => node === name && kind === 'up'),
+      observation.peers.some(({ node, kind }) => node === name && (kind === 'up' || leading.includes(name))),
     );
     const results = await Promise.allSettled(
       reachable.map((peer) => this.host.peers.view(peer, identity, observeTimeoutMs)),
