@@ -73,7 +73,7 @@ function defineTests(lab: Lab): void {
     const recent = outages.filter(({ startedAt }: { startedAt: string }) => Date.parse(startedAt) > sinceMs);
     expect(recent.filter(({ cause }: { cause: string }) => cause !== 'planned')).toEqual([]);
     expect(recent.filter(({ scope }: { scope: string }) => scope === 'cluster')).toEqual([]);
-    expect(receiver.received).toEqual([]);
+    expect([alerting.isRunning, receiver.received]).toEqual([true, []]);
   }
 
   test('a monitored cluster runs', async () => {
@@ -90,16 +90,16 @@ function defineTests(lab: Lab): void {
     }
   });
 
-  test.for([1, 2, 3, 4, 5])(
+  test.each([1, 2, 3, 4, 5])(
     'all hosts run the one-liner at once, and reboot in turn (round %i)',
-    async (_, { annotate }) => {
+    async () => {
       const startedMs = Date.now();
       await world.round(() => Promise.all(lab.hosts.map((host) => rebootWith(host, oneLiner))));
       const writes = lab.hosts.flatMap((host) => world.application.writeTimes(host));
       const pauses = findGaps(writes, startedMs, Date.now(), 0).map(
         ({ fromMs, untilMs }) => untilMs - fromMs,
       );
-      await annotate(`the longest pause of writes was ${Math.max(...pauses)} ms`);
+      process.stderr.write(`the longest pause of writes was ${Math.max(...pauses)} ms\n`);
       await expectNothingReported(startedMs);
       const drains = eventsSince(lab, startedMs)
         .filter(({ rule }) => rule === 'drain')
@@ -155,7 +155,9 @@ function defineTests(lab: Lab): void {
       '=> 3 ',
     );
     const { code, stdout } = await lab.coordinator(['status']);
-    expect(await etcd0.must('etcd-agent', 'status')).toContain('etcd0 is drained until');
+    expect(await etcd0.must('etcd-agent', 'status')).toMatch(
+      /its absence is planned.*etcd0 is drained until/s,
+    );
     expect({ code, stdout }).toEqual({ code: 3, stdout: expect.stringContaining('is drained until') });
     await etcd0.must('etcd-agent', 'drain', '--end');
     await expectNothingReported(startedMs);
@@ -193,13 +195,10 @@ function defineTests(lab: Lab): void {
       ]);
   });
 
-  test('after two hosts were frozen for 40 s, one message and one page name the outage', async ({
-    annotate,
-  }) => {
+  test('after two hosts were frozen for 40 s, one message and one page name the outage', async () => {
     await Promise.all([etcd1, etcd2].map((host) => whileFrozen(host.name, () => sleep(40_000))));
     await expect.poll(pages, patiently).toContain('EtcdClusterOutage');
     const outages = messages().filter(({ event }) => event === 'clusterOutage');
-    await annotate(`${outages[0]?.summary}. ${outages[0]?.detail}`);
     expect(outages).toMatchObject([
       {
         summary: expect.stringMatching(/^the cluster did not serve for \d+ to \d+ s at about .* UTC$/),

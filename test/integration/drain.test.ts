@@ -71,6 +71,15 @@ describe('with five members', () => {
     expect(await drain(a, '--end')).toMatchObject({ code: 0, result: 'notDrained' });
   });
 
+  test('a repetition does not shorten a drain, and --end on another host names the drained one', async () => {
+    await drain(a, '--for', '2h');
+    expect(Date.parse((await drain(a)).until) - Date.now()).toBeGreaterThan(3_600_000);
+    expect(await drain(b, '--end')).toMatchObject({
+      result: 'notDrained',
+      message: expect.stringContaining('etcd0'),
+    });
+  });
+
   test('a drain expires', async () => {
     expect(await drain(a, '--for', '10s')).toMatchObject({ code: 0 });
     expect(await drain(b, '--wait', '60s')).toMatchObject({ code: 0 });

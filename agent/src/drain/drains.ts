@@ -41,7 +41,12 @@ export class Drains {
     if (first === undefined) return blocked('the agent has no member configuration');
     const plan = this.plan(first, request);
     if (plan.kind !== 'ready') return plan;
-    return this.reconciler.mutex.run(() => this.drain(first, request, signal));
+    return this.reconciler.mutex.run(() => {
+      // A colleague's work may depend on the earlier drain, so a repetition never shortens it.
+      const earlier = this.record.current();
+      const remainingMs = earlier?.node === first.spec.node ? earlier.remainingMs : 0;
+      return this.drain(first, { ...request, forMs: Math.max(request.forMs, remainingMs) }, signal);
+    });
   }
 
   /** See `peer.claimDrain`. Returns the reason for a refusal. */
@@ -141,9 +146,11 @@ export class Drains {
       if (signal.aborted) return blocked('the command was interrupted');
       await this.record.save();
       undo = undefined;
-      const until = new Date(this.host.clock.now().getTime() + request.forMs).toISOString();
+      const until = new Date(this.host.clock.now().getTime() + request.forMs)
+        .toISOString()
+        .replace(/\.\d+/, '');
       await this.healer.events.record('operator', 'drain', `the host is drained until ${until}`);
-      return { kind: 'drained', newLeader: plan.transferee?.node ?? null };
+      return { kind: 'drained', until, newLeader: plan.transferee?.node ?? null };
     } catch (error) {
       if (error instanceof EtcdError || error instanceof FileError || error instanceof Fault)
         return blocked(error.message);
@@ -188,10 +195,13 @@ export class Drains {
         .filter(({ name }) => isUp(name))
         .map(request),
     );
-    if (refusal !== undefined) return blocked(refusal);
+    if (refusal !== undefined) return blocked(refusal, 'coordinator status');
     const [missing, ...more] = voters.filter((node) => !granted.includes(node));
     if (missing !== undefined && voters.length - 1 - more.length < claimsNeeded)
-      return failures.get(missing) ?? blocked(`the agent on ${missing} does not respond`);
+      return (
+        failures.get(missing) ??
+        blocked(`the agent on ${missing} does not respond`, `etcd-agent status   # on ${missing}`)
+      );
     const stale = this.healer.staleReason(assessment);
     return stale === undefined ? undefined : blocked(stale);
   }

@@ -114,6 +114,7 @@ export {
   isFault,
   type MemberFinding,
 } from './problems/diagnose-member.js';
+export { duringDrain } from './problems/drained.js';
 export { unreadableCertificateProblem, wrongPeerUrlProblem } from './problems/probed-problems.js';
 export {
   actionTexts,

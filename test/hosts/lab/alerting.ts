@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { prometheusBinary } from '../../worlds/prometheus/binaries.js';
+import { prometheusBinary, prometheusHome } from '../../worlds/prometheus/binaries.js';
 import { cleanEnvironment, mustRun } from './commands.js';
 import type { Lab } from './lab.js';
 import { labNamespace, runDir } from './paths.js';
@@ -16,6 +16,7 @@ export interface Alerting {
   /** Returns the samples as promtool prints them, one to a line. */
   query(expression: string): Promise<string>;
   stop(): Promise<void>;
+  readonly isRunning: boolean;
 }
 
 /** Alertmanager posts its pages to `receiver`. */
@@ -35,7 +36,20 @@ export async function startAlerting(lab: Lab, { settings }: WebhookReceiver): Pr
   );
   const start = (name: 'prometheus' | 'prometheus-alertmanager', ...flags: string[]): ChildProcess => {
     const log = openSync(join(home, `${name}.log`), 'a');
-    const words = ['netns', 'exec', labNamespace, 'setpriv', '--pdeathsig', 'KILL', prometheusBinary(name)];
+    // Debian's Alertmanager reads its templates from /usr/share.
+    const script = 'mount --bind "$0/usr/share" /usr/share && exec setpriv --pdeathsig KILL "$@"';
+    const words = [
+      'netns',
+      'exec',
+      labNamespace,
+      'unshare',
+      '--mount',
+      'sh',
+      '-c',
+      script,
+      prometheusHome,
+      prometheusBinary(name),
+    ];
     return spawn('ip', [...words, ...flags], {
       cwd: home,
       env: cleanEnvironment,
@@ -57,15 +71,19 @@ export async function startAlerting(lab: Lab, { settings }: WebhookReceiver): Pr
       '--cluster.listen-address=',
     ),
   ];
+  const running = () =>
+    servers.filter(({ exitCode, signalCode }) => exitCode === null && signalCode === null);
   const promtool = ['netns', 'exec', labNamespace, prometheusBinary('promtool')];
   return {
     query: async (expression) =>
       (
         await mustRun('ip', [...promtool, 'query', 'instant', `http://${prometheusAddress}`, expression])
       ).trim(),
+    get isRunning() {
+      return running().length === servers.length;
+    },
     async stop() {
-      const running = servers.filter(({ exitCode, signalCode }) => exitCode === null && signalCode === null);
-      await Promise.all(running.map((server) => server.kill('SIGKILL') && once(server, 'exit')));
+      await Promise.all(running().map((server) => server.kill('SIGKILL') && once(server, 'exit')));
     },
   };
 }

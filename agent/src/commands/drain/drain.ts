@@ -48,10 +48,11 @@ export async function runDrain(sources: ConfigSources, options: DrainOptions): P
 }
 
 async function end(sources: ConfigSources): Promise<Outcome> {
-  const { node, wasDrained } = await endDrain(loadConfig(sources));
+  const { node, wasDrained, otherNode } = await endDrain(loadConfig(sources));
+  const other = otherNode === undefined ? '' : ` To end the drain of ${otherNode}, run this command there.`;
   return wasDrained
     ? { result: 'ended', node, message: `The drain of ${node} has ended.` }
-    : { result: 'notDrained', node, message: `${node ?? 'This host'} is not drained.` };
+    : { result: 'notDrained', node, message: `${node ?? 'This host'} is not drained.${other}` };
 }
 
 async function drain(sources: ConfigSources, options: DrainOptions): Promise<Outcome> {
@@ -64,20 +65,20 @@ async function drain(sources: ConfigSources, options: DrainOptions): Promise<Out
       showProgress('checking the cluster', performance.now() - startedMs, true),
     );
     const waitedMs = performance.now() - startedMs;
-    if (attempt.kind !== 'blocked') return success(attempt, options);
-    if (attempt.isFinal || waitedMs >= options.wait) return refusal(attempt, waitedMs);
+    if (attempt.kind !== 'blocked') return success(attempt);
+    if (attempt.isFinal || waitedMs >= options.wait)
+      return refusal(attempt, Math.min(waitedMs, options.wait));
     showProgress(attempt.reason, waitedMs, false);
     // Hosts that began at the same moment must not keep competing for the lock.
     await sleep(Math.min(retryMs * (1 + Math.random()), options.wait - waitedMs));
   }
 }
 
-function success(attempt: Exclude<DrainAttempt, { kind: 'blocked' }>, options: DrainOptions): Outcome {
+function success(attempt: Exclude<DrainAttempt, { kind: 'blocked' }>): Outcome {
   const { node } = attempt;
   if (attempt.kind === 'noMember')
     return { result: 'noMember', node, message: 'This host has no etcd member, so it may go down.' };
-  const until = new Date(Date.now() + options.for).toISOString().replace(/\.\d+/, '');
-  const { newLeader } = attempt;
+  const { until, newLeader } = attempt;
   const message = [
     ...(newLeader === null ? [] : [`Moved the leadership to ${newLeader}.`]),
     `${node} is drained, and this host may go down.`,

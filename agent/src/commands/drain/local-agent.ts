@@ -12,7 +12,7 @@ import {
 import { shellQuote } from '@etcd-agent/protocol/shell-quote';
 import { blocked } from '../../drain/plan/plan-drain.js';
 import { type AgentConfig, agentPaths, listenHost, listenPort } from '../../host/config.js';
-import { drainFile } from '../../host/state/drain-record.js';
+import { currentStoredDrain } from '../../host/state/drain-record.js';
 import { hasLostSpec, lostSpecText } from '../../host/state/lost-spec.js';
 import { AgentStore, type StoredIdentity } from '../../host/state/store.js';
 import { connectToOwnAgent } from '../../rpc/peer-links.js';
@@ -45,12 +45,13 @@ export async function requestDrain(
   const timer = setTimeout(onSlow, slowMs);
   const result = await attempt(config, local, request).finally(() => clearTimeout(timer));
   if (result.kind !== 'blocked') return { ...result, node };
-  const stored = await drainFile({ files: linuxFiles, paths: agentPaths(config) }).read();
-  const isDrained = stored?.node === node && Date.parse(stored.until) > Date.now();
-  return { ...result, node, earlierUntil: isDrained ? stored.until : undefined };
+  const drain = await currentStoredDrain({ files: linuxFiles, paths: agentPaths(config) }, Date.now());
+  return { ...result, node, earlierUntil: drain?.node === node ? drain.until : undefined };
 }
 
-export async function endDrain(config: AgentConfig): Promise<{ node: string | null; wasDrained: boolean }> {
+export async function endDrain(
+  config: AgentConfig,
+): Promise<{ node: string | null; wasDrained: boolean; otherNode?: string | undefined }> {
   const { identity, spec } = await readLocalNode(config);
   if (identity === undefined || spec === undefined)
     return { node: identity?.node ?? null, wasDrained: false };
@@ -60,7 +61,8 @@ export async function endDrain(config: AgentConfig): Promise<{ node: string | nu
     const { reason, next } = unreachable(error);
     throw Object.assign(new Error(`cannot end the drain: ${reason}`), { next });
   });
-  return { node: identity.node, ...ended };
+  const drain = await currentStoredDrain({ files: linuxFiles, paths: agentPaths(config) }, Date.now());
+  return { node: identity.node, ...ended, otherNode: drain?.node };
 }
 
 async function attempt(

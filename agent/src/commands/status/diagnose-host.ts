@@ -7,6 +7,7 @@ import {
   commandAction,
   conditional,
   diagnoseMember,
+  duringDrain,
   fixLoggedError,
   hostCommand,
   isFault,
@@ -46,7 +47,7 @@ export function diagnoseHost(host: HostState): { verdict: Verdict; diagnosis: Pr
     ...certificateProblems(host),
     // A retired node has no member, and its agent's last report is from before the retirement.
     ...(host.retirement === undefined ? [...wrongPeerUrl(host), ...memberProblems(host)] : []),
-  ]);
+  ]).map((problem) => duringDrain(problem, hasQuorum(host) ? host.drain?.node : undefined));
   return { verdict: verdictOf(host, diagnosis), diagnosis };
 }
 

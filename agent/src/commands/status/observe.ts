@@ -26,7 +26,7 @@ import {
   formatConfigProblem,
   serviceManagerOf,
 } from '../../host/config.js';
-import { drainFile } from '../../host/state/drain-record.js';
+import { currentStoredDrain } from '../../host/state/drain-record.js';
 import { lostSpecText } from '../../host/state/lost-spec.js';
 import { findUnusableDisk } from '../../host/state/state-disk.js';
 import { StateError } from '../../host/state/state-file.js';
@@ -63,7 +63,7 @@ export async function observeStatus(
     credentials && observeEtcdctl(host, credentials, spec?.etcd.version, environment),
   ]);
   const agentPid = state.agentPid ?? (await confirmAgentPid(host, activity?.pid));
-  const drain = await drainFile(host).read();
+  const drain = await currentStoredDrain(host, Date.now());
   const unusableDisk = await findUnusableDisk(config);
   const addresses = localAddresses().map(({ address }) => address);
   const endpoint = probes?.find(({ isLocal }) => isLocal)?.endpoint;
@@ -88,8 +88,7 @@ export async function observeStatus(
     activity: activity?.pid === agentPid ? activity : undefined,
     startBlocked,
     isUnverified,
-    drain:
-      drain && Date.parse(drain.until) > Date.now() ? { node: drain.node, until: drain.until } : undefined,
+    drain,
     etcdctl,
     configProblems: problems.map(formatConfigProblem),
     stateProblems: [

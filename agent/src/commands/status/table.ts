@@ -24,6 +24,10 @@ export function statusTable(document: StatusDocument): string {
     ['member', member === null ? [] : [memberText(member)]],
     ['cluster', cluster === null ? [] : clusterLines(cluster)],
     ['healing', healingLines(document)],
+    [
+      'drain',
+      document.drain === null ? [] : [`${document.drain.node} is drained until ${document.drain.until}`],
+    ],
     ['waiting for', document.retired === null ? waitingLines(document) : []],
     ['certificates', certificateLines(document)],
     [
@@ -78,11 +82,10 @@ function clusterLines({ health, healthy, voters, alarms, members }: ClusterHealt
   ];
 }
 
-function healingLines({ action, pausedUntil, drain }: StatusDocument): string[] {
+function healingLines({ action, pausedUntil }: StatusDocument): string[] {
   return [
     ...(action === null ? [] : [action]),
     ...(pausedUntil === null ? [] : [`paused until ${pausedUntil}`]),
-    ...(drain === null ? [] : [`${drain.node} is drained until ${drain.until}`]),
   ];
 }
 

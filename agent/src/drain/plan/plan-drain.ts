@@ -48,9 +48,14 @@ export function planDrain(inputs: DrainInputs): DrainPlan {
   const { cluster, localNode, drain } = observed;
   const isUnlisted = cluster.kind === 'known' && localMemberEntry(cluster, observed) === undefined;
   if (localNode.removedBy !== undefined && (isUnlisted || isStopped(observed))) return { kind: 'noMember' };
-  if (localNode.underOperation !== undefined) return blocked('a restore or recovery is in progress');
-  if (drain !== undefined && drain.node !== localNode.node) return blocked(drainText(drain));
-  if (localWork !== undefined) return blocked(`${localWork} is in progress`);
+  if (localNode.underOperation !== undefined)
+    return blocked('a restore or recovery is in progress', 'coordinator status');
+  if (drain !== undefined && drain.node !== localNode.node)
+    return blocked(
+      drainText(drain),
+      `etcd-agent drain --end   # on ${drain.node}, if it will not be rebooted`,
+    );
+  if (localWork !== undefined) return blocked(`${localWork} is in progress`, 'coordinator status');
   if (cluster.kind === 'unknown') return blocked(`no quorum is reachable (${cluster.why})`);
 
   const others = sortSlowMembersLast(cluster.members, observed.latency.peers).filter(
@@ -100,11 +105,19 @@ function otherWorkBlocker(observed: ObservedState, cluster: KnownClusterFacts): 
   if (alarm !== undefined) return blocked(`the ${alarm.type} alarm is active`);
   for (const peer of desiredPeers(observed)) {
     if (peer.kind !== 'up') continue;
-    if (peer.view.intent !== 'none') return blocked(`${peer.node} is being repaired`);
-    if (peer.view.etcd === 'starting') return blocked(`etcd is starting or not responding on ${peer.node}`);
+    if (peer.view.intent !== 'none')
+      return blocked(`${peer.node} is being repaired`, `coordinator explain ${peer.node}`);
+    if (peer.view.etcd === 'starting')
+      return blocked(
+        `etcd is starting or not responding on ${peer.node}`,
+        `coordinator explain ${peer.node}`,
+      );
     // An agent that has not polled the cluster yet does not know whether it will stop its member.
     if (peer.view.bootstrapId === null && cluster.members.some(({ node }) => node === peer.node))
-      return blocked(`the agent on ${peer.node} has not checked its member yet`);
+      return blocked(
+        `the agent on ${peer.node} has not checked its member yet`,
+        `coordinator explain ${peer.node}`,
+      );
   }
   const [joining] = otherJoiningMembers(cluster, observed);
   return joining && blocked(`${joining.node || joining.id} is joining the cluster`);

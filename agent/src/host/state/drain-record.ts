@@ -38,10 +38,17 @@ interface DrainHost {
 /** After `drain --end`, the agent needs this long to start a stopped etcd, and its peers to notice. */
 const returnMsMax = 30_000;
 
-export function drainFile({
-  files,
-  paths,
-}: Omit<DrainHost, 'clock'>): StateFile<z.infer<typeof storedDrainSchema>> {
+/** For a command that runs alongside the agent. Returns undefined if the drain has expired. */
+export async function currentStoredDrain(
+  host: Omit<DrainHost, 'clock'>,
+  wallMs: number,
+): Promise<{ readonly node: string; readonly until: string } | undefined> {
+  const stored = await drainFile(host).read();
+  if (stored === undefined || Date.parse(stored.until) <= wallMs) return undefined;
+  return { node: stored.node, until: stored.until.replace(/\.\d+/, '') };
+}
+
+function drainFile({ files, paths }: Omit<DrainHost, 'clock'>): StateFile<z.infer<typeof storedDrainSchema>> {
   return new StateFile(files, paths.drain, {
     schema: storedDrainSchema,
     onDamage: 'absent',

@@ -3,7 +3,14 @@
  * no side effects.
  */
 
-import { conditional, type Problem, sortBySeverity, type Verdict, waitAction } from '@etcd-agent/protocol';
+import {
+  conditional,
+  duringDrain,
+  type Problem,
+  sortBySeverity,
+  type Verdict,
+  waitAction,
+} from '@etcd-agent/protocol';
 import type { ExitCodeName } from '../../base/failure.js';
 import { type ClusterSummary, clusterSummary } from './cluster-summary.js';
 import { findBackupProblems } from './findings/backups.js';
@@ -36,9 +43,10 @@ export interface Diagnosis extends ClusterSummary {
 
 export function diagnose(facts: ClusterStatusInputs): Diagnosis {
   const summary = clusterSummary(facts);
+  const drainedNode = summary.hasQuorum ? summary.drain?.node : undefined;
   // The damage may be the cause of any other problem.
   const problems = [...findStateDamage(summary), ...findProblems(summary)].map((problem) =>
-    afterRunningCommand(duringDrain(withQuorumWarnings(problem, summary), summary), summary),
+    afterRunningCommand(duringDrain(withQuorumWarnings(problem, summary), drainedNode), summary),
   );
   const isDegraded = problems.some(({ severity }) => severity !== 'note');
   const exit = summary.availability === 'ok' && isDegraded ? 'degraded' : summary.availability;
@@ -98,19 +106,6 @@ const plannedProblems = [
   'adoptionUnfinished',
   'rebuildUnfinished',
 ];
-
-/** The advice for an absent node would interrupt the work on a drained host, unless the quorum needs its member. */
-function duringDrain(problem: ClusterProblem, { drain, hasQuorum }: ClusterSummary): ClusterProblem {
-  const isPlanned = plannedProblems.includes(problem.id) && problem.nodes.join() === drain?.node;
-  if (!isPlanned || !hasQuorum) return problem;
-  const { action } = problem;
-  const fallback = action.condition === null ? conditional('if it should be back by now', action) : action;
-  return {
-    ...problem,
-    action: waitAction(`${drain.node} is drained, so its absence is planned`),
-    alternatives: action.kind === 'none' ? problem.alternatives : [fallback],
-  };
-}
 
 /** A running command also holds the lock that other commands need. */
 function afterRunningCommand(problem: ClusterProblem, { facts }: ClusterSummary): ClusterProblem {

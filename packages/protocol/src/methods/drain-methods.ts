@@ -11,7 +11,7 @@ const drainSchema = z.strictObject({ node: nameSchema, remainingMs: drainMsSchem
 export type Drain = z.infer<typeof drainSchema>;
 
 const drainResultSchema = z.discriminatedUnion('kind', [
-  z.strictObject({ kind: z.literal('drained'), newLeader: z.string().nullable() }),
+  z.strictObject({ kind: z.literal('drained'), until: z.iso.datetime(), newLeader: z.string().nullable() }),
   z.strictObject({ kind: z.literal('noMember') }),
   z.strictObject({
     kind: z.literal('blocked'),
