@@ -116,6 +116,15 @@ it("the witness does not wait for its next poll until the leader's agent agrees"
   expect(await witness.report()).toMatchObject({ absent: ['etcd1'] });
 });
 
+it("the witness does not wait for its next poll to reach a leader's agent that has just started", async () => {
+  views = {};
+  await poll('s-s');
+  views[0] = sight('silent');
+  await vi.advanceTimersByTimeAsync(250);
+  await settle();
+  expect(await witness.report()).toMatchObject({ absent: ['etcd1'] });
+});
+
 it('a leader needs no other agent to agree', async () => {
   node.etcd.leader = testMemberId(2);
   views = {};
