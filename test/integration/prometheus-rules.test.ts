@@ -69,9 +69,11 @@ if (needs('prometheus')) {
     const { rules } = parse(readFileSync(join(home, 'prod', 'rules.yml'), 'utf8')).groups[0];
     const { annotations } = rules.find(({ alert }: { alert: string }) => alert === 'EtcdMemberSlow');
     const summary = 'etcd cluster prod: the member on n1 is slow (cause: network), with a latency of 302ms';
+    const description = annotations.description.replace('{{ $labels.node }}', 'n1');
+    expect(description).toContain('run: coordinator explain n1\n');
     const alert = {
       exp_labels: { etcd_cluster: 'prod', node: 'n1', severity: 'warning' },
-      exp_annotations: { ...annotations, summary },
+      exp_annotations: { ...annotations, summary, description },
     };
     const input_series = cluster.series().map(([series, value]) => ({ series, values: `${value}+0x6` }));
     const alert_rule_test = [{ alertname: 'EtcdMemberSlow', eval_time: '6m', exp_alerts: [alert] }];

@@ -85,6 +85,7 @@ class Member extends FakeCluster {
 
 const { own, data, localNode } = observed();
 const lock = { owner: 'etcd2', through: 'etcd0' };
+const drain = { node: 'etcd1', remainingMs: 60_000 };
 const repair = { repair: true } as const;
 const outage = { stopsService: true } as const;
 const hung: State = { own: { kind: 'notAsked' } };
@@ -105,6 +106,7 @@ test.each<[string, State, Request, Member['lock']]>([
   ['a follower while another agent is unreachable', silentPeer, {}, lock],
   ['a member that has received the spec that fenced it', { fencedBy: 1 }, {}, lock],
   ['a hung member, which may still vote', hung, repair, lock],
+  ['a hung member during a drain', { ...hung, cluster: cluster([0, 1, 2], [0, 1], { drain }) }, repair, lock],
   ['an unhealthy leader', { ...leading, ...unhealthy }, repair, lock],
   ['a failed member with a compatible binary', { ...hung, ...incompatible }, { program: '3.5.17' }, lock],
   ['the leader of two voters, with downtime', { cluster: cluster([0, 2], [2, 0]) }, outage, lock],
@@ -142,6 +144,12 @@ test.each<[string, State, Request, string]>([
   ['of a needed voter during NOSPACE, without downtime', degradedWith('NOSPACE'), {}, 'quorum'],
   ['of one of two voters, without downtime', pair, {}, 'quorum'],
   ['of one of two voters if the other is down', { cluster: cluster([0, 2], [2]) }, outage, 'quorum'],
+  [
+    'during a drain, even if the quorum would last',
+    { cluster: cluster([0, 1, 2, 3, 4], [0, 1, 2, 3, 4], { drain }) },
+    {},
+    'notDrained',
+  ],
   ["of a needed voter's host", degraded, { host: true }, 'quorum'],
 ])('refuses a restart %s', async (_, state, request, guard) => {
   const member = new Member(state);

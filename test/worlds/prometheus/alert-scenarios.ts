@@ -29,26 +29,6 @@ export const plannedWorkScenarios: readonly AlertScenario[] = [
     silent: ['EtcdMemberDown', 'EtcdAgentDown'],
   },
   {
-    name: 'a host stays off after its drain has expired',
-    minutes: 20,
-    at(minute, cluster) {
-      if (minute < 10) cluster.set('drain_end_timestamp_seconds{peer="n0"}', 600);
-      cluster.hostDown('n0');
-    },
-    fires: ['EtcdMemberDown n0'],
-  },
-  {
-    name: 'a host fails while another is drained',
-    minutes: 12,
-    nodes: 5,
-    at(_, cluster) {
-      cluster.set('drain_end_timestamp_seconds{peer="n0"}', 1_800);
-      cluster.hostDown('n0');
-      cluster.hostDown('n1');
-    },
-    fires: ['EtcdMemberDown n1'],
-  },
-  {
     name: 'the leader is restarted cleanly every minute',
     minutes: 22,
     at(minute, cluster) {
@@ -59,26 +39,6 @@ export const plannedWorkScenarios: readonly AlertScenario[] = [
       });
     },
     silent: ['EtcdFrequentElections'],
-  },
-  {
-    name: 'the cluster did not serve for 40 s',
-    minutes: 4,
-    at(minute, cluster) {
-      if (between(minute, 1, 1.3)) cluster.quorumLost();
-      if (minute < 2) return;
-      cluster.set('cluster_outage_end_timestamp_seconds', 100);
-      cluster.set('cluster_outage_duration_seconds{cause="paused"}', 40);
-    },
-    fires: ['EtcdClusterOutage'],
-  },
-  {
-    name: 'the last outage of the cluster was an hour ago',
-    minutes: 4,
-    at(_, cluster) {
-      cluster.set('cluster_outage_end_timestamp_seconds', -3_600);
-      cluster.set('cluster_outage_duration_seconds{cause="paused"}', 40);
-    },
-    silent: ['EtcdClusterOutage'],
   },
   {
     name: 'a rolling reboot of five hosts that takes 12 minutes for each',
@@ -156,6 +116,46 @@ export const plannedWorkScenarios: readonly AlertScenario[] = [
 ];
 
 export const outageScenarios: readonly AlertScenario[] = [
+  {
+    name: 'a host stays off after its drain has expired',
+    minutes: 20,
+    at(minute, cluster) {
+      if (minute < 10) cluster.set('drain_end_timestamp_seconds{peer="n0"}', 600);
+      cluster.hostDown('n0');
+    },
+    fires: ['EtcdMemberDown n0'],
+  },
+  {
+    name: 'a host fails while another is drained',
+    minutes: 12,
+    nodes: 5,
+    at(_, cluster) {
+      cluster.set('drain_end_timestamp_seconds{peer="n0"}', 1_800);
+      cluster.hostDown('n0');
+      cluster.hostDown('n1');
+    },
+    fires: ['EtcdMemberDown n1'],
+  },
+  {
+    name: 'the cluster did not serve for 40 s',
+    minutes: 4,
+    at(minute, cluster) {
+      if (between(minute, 1, 1.3)) cluster.quorumLost();
+      if (minute < 2) return;
+      cluster.set('cluster_outage_end_timestamp_seconds', 100);
+      cluster.set('cluster_outage_duration_seconds{cause="paused"}', 40);
+    },
+    fires: ['EtcdClusterOutage'],
+  },
+  {
+    name: 'the last outage of the cluster was an hour ago',
+    minutes: 4,
+    at(_, cluster) {
+      cluster.set('cluster_outage_end_timestamp_seconds', -3_600);
+      cluster.set('cluster_outage_duration_seconds{cause="paused"}', 40);
+    },
+    silent: ['EtcdClusterOutage'],
+  },
   {
     name: 'quorum is lost for one minute during a planned change',
     minutes: 3,

@@ -112,6 +112,11 @@ test.each<[string, Situation, string | undefined]>([
     'defragment/members',
   ],
   ["an operator's command", { facts: { blockedBy: 'coordinator restart' } }, 'defragment/otherWork'],
+  [
+    'a drain',
+    { cluster: cluster([0, 1, 2], [0, 1, 2], { drain: { node: 'etcd1', remainingMs: 1 } }) },
+    'defragment/otherWork',
+  ],
   ['a snapshot on a peer', withPeer({ maintenance: 'held' }), 'defragment/turn'],
   ['a peer that is defragmenting', withPeer({ maintenance: 'defragmenting' }), 'defragment/turn'],
   ['a queued follower with a lower name', withPeer({ maintenance: 'queued' }), 'defragment/turn'],

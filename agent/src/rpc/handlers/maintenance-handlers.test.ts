@@ -1,11 +1,14 @@
 import { expect, test } from 'vitest';
+import { cluster, observed } from '../../heal/plan/testdata/observed-states.js';
 import { fakeAgent } from '../testing/fake-agent.js';
 
 test('an online defragmentation is not treated as a hang, starts without db.tmp and is synced afterward', async () => {
   const state = { toleratedMs: undefined, hasLeftover: true, isSynced: false };
   const expectUnresponsive = (pause?: { forMs: number }) =>
     Object.assign(state, { toleratedMs: pause?.forMs });
-  const { host, call, spec } = fakeAgent({ healer: { expectUnresponsive, assess: async () => ({}) } });
+  const { host, call, spec } = fakeAgent({
+    healer: { expectUnresponsive, assess: async () => ({ observed: observed() }) },
+  });
   const database = {
     beforeOnline: async () => Object.assign(state, { hasLeftover: false }),
     afterOnline: async () => Object.assign(state, { isSynced: true }),
@@ -15,6 +18,14 @@ test('an online defragmentation is not treated as a hang, starts without db.tmp 
   expect(state).toEqual({ toleratedMs: 60_000, hasLeftover: false, isSynced: false });
   await call('defrag.announce', { by: 'ann', forMs: 0 });
   expect(state).toEqual({ toleratedMs: undefined, hasLeftover: false, isSynced: true });
+});
+
+test('an online defragmentation is refused during a drain', async () => {
+  const drain = { node: 'etcd0', remainingMs: 120_000 };
+  const state = observed({ cluster: cluster([0, 1, 2], [0, 1, 2], { drain }) });
+  const { host, call, spec } = fakeAgent({ healer: { assess: async () => ({ observed: state }) } });
+  await host.store.saveSpec(spec);
+  await expect(call('defrag.announce', { by: 'root', forMs: 60_000 })).rejects.toThrow('etcd0 is drained');
 });
 
 test.each([true, false])(

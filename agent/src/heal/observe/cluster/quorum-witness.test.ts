@@ -65,7 +65,10 @@ beforeEach(() => {
     },
     peers: {
       ...node.host.peers,
-      view: async ({ name }) => (peerAt(Number(name.at(-1))) as { view: PeerView }).view,
+      async view({ name }) {
+        const other = peerAt(Number(name.at(-1)));
+        return other.kind === 'up' ? other.view : Promise.reject(new Error(other.why));
+      },
     },
   });
   onTestFinished(() => {
