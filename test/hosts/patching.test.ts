@@ -143,6 +143,20 @@ function defineTests(lab: Lab): void {
     ).toBe('');
   });
 
+  test.each([
+    ['mask', 'etcd', 'systemctl unmask etcd'],
+    ['disable', 'etcd', 'systemctl enable etcd.service'],
+    ['disable', 'etcd-agent', 'systemctl enable etcd-agent.service'],
+  ])(
+    'after systemctl %s %s, the host may go only once the advice is followed',
+    async (verb, unit, advice) => {
+      await etcd0.must('systemctl', verb, unit);
+      const { code, stderr } = await etcd0.run('etcd-agent', 'drain', '--wait', '0');
+      expect({ code, stderr }).toEqual({ code: 6, stderr: expect.stringContaining(`next: ${advice}\n`) });
+      await etcd0.sh(`${advice} && etcd-agent drain && etcd-agent drain --end`);
+    },
+  );
+
   test('a stopped etcd stays stopped during a drain, and starts when the drain ends', async () => {
     const startedMs = Date.now();
     await etcd0.must('etcd-agent', 'drain', '--for', '2h');

@@ -92,6 +92,7 @@ describe('with five members', () => {
       ['restart', '--yes'],
       ['restart', b.name, '--dry-run'],
       ['defrag', '--yes', '--force'],
+      ['member', 'move-leader', a.name],
     ]) {
       const outcome = await world.cluster.coordinator(args);
       expectExit(outcome, 6);

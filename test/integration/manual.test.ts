@@ -162,7 +162,7 @@ test('maintenance guides: space is freed, healing is paused, and a member is rem
   await runDocumented('restart --pending', yes);
   await runDocumented('quota set 4GiB', yes);
   expect((await world.cluster.must(['topology'])).stdout).toContain('quotaBackendBytes: 4294967296');
-  await runDocumented('heal pause --for 2h --reason "new memory"');
+  await runDocumented('heal pause --for 2h --reason "new switch"');
   await runDocumented('heal resume');
   await runDocumented('member remove etcd1', yes);
   await runDocumented('member replace etcd1', yes);

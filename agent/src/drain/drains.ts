@@ -12,7 +12,14 @@ import type { DrainRecord } from '../host/state/drain-record.js';
 import { membershipLock, withClusterLock } from '../member/cluster-lock.js';
 import type { IdentityProvider, Reconciler } from '../reconciler/reconciler.js';
 import { DrainCopies } from './drain-copies.js';
-import { blocked, type DrainBlocked, type DrainPlan, type DrainReady, planDrain } from './plan/plan-drain.js';
+import {
+  blocked,
+  type DrainBlocked,
+  type DrainPlan,
+  type DrainReady,
+  planDrain,
+  workText,
+} from './plan/plan-drain.js';
 
 interface DrainRequest {
   readonly forMs: number;
@@ -53,7 +60,7 @@ export class Drains {
   async grant(node: string, forMs: number): Promise<string | undefined> {
     const current = this.record.current();
     if (current !== undefined && current.node !== node) return drainText(current);
-    if (this.localWork !== undefined) return `${this.localWork} is in progress`;
+    if (this.localWork !== undefined) return workText(this.localWork);
     this.record.reserve({ node, remainingMs: forMs });
     await this.copies.save();
     this.healer.wake();

@@ -1,5 +1,5 @@
 /** Calls the agent on this host with the node's own certificate, which only root can read. */
-import { DialError, FileError, linuxFiles } from '@etcd-agent/platform';
+import { DialError, FileError, linuxFiles, systemdServices } from '@etcd-agent/platform';
 import {
   type AgentMethods,
   type DrainResult,
@@ -11,7 +11,7 @@ import {
 } from '@etcd-agent/protocol';
 import { shellQuote } from '@etcd-agent/protocol/shell-quote';
 import { blocked } from '../../drain/plan/plan-drain.js';
-import { type AgentConfig, agentPaths, listenHost, listenPort } from '../../host/config.js';
+import { type AgentConfig, agentPaths, listenHost, listenPort, serviceManagerOf } from '../../host/config.js';
 import { currentStoredDrain } from '../../host/state/drain-record.js';
 import { hasLostSpec, lostSpecText } from '../../host/state/lost-spec.js';
 import { AgentStore, type StoredIdentity } from '../../host/state/store.js';
@@ -72,8 +72,8 @@ async function attempt(
 ): Promise<DrainResult> {
   if (isSpecLost) return blocked(lostSpecText);
   const isManaged = identity !== undefined && spec !== undefined;
+  const { kind } = await observeService(config);
   if (!isManaged || spec.unwanted.includes(spec.node)) {
-    const { kind } = await observeService(config);
     if (['missing', 'masked', 'inactive', 'failed', 'conditionFailed'].includes(kind))
       return { kind: 'noMember' };
     if (!isManaged)
@@ -82,9 +82,24 @@ async function attempt(
         isFinal: kind !== 'unknown',
       };
   }
+  const disabled =
+    kind === 'active' && serviceManagerOf(config) === 'systemd' ? await disabledUnit() : undefined;
+  if (disabled !== undefined)
+    return blocked(
+      `${disabled} is disabled, so it would not start after a reboot`,
+      `systemctl enable ${disabled}`,
+    );
   return withAgent(config, identity, (agent) => agent.call('peer.requestDrain', request, attemptMsMax)).catch(
     unreachable,
   );
+}
+
+async function disabledUnit(): Promise<string | undefined> {
+  for (const name of ['etcd.service', 'etcd-agent.service']) {
+    const unit = await systemdServices({ name }).readUnit();
+    if ('unitFileState' in unit && unit.unitFileState === 'disabled') return name;
+  }
+  return undefined;
 }
 
 async function readLocalNode(config: AgentConfig): Promise<LocalNode> {

@@ -18,6 +18,7 @@ const base = observed();
 const drainOf = (node: string, hasRebooted = false) => ({ node, remainingMs: 600_000, hasRebooted });
 const stopped = stoppedState({ kind: 'inactive', stoppedCleanly: true, forMs: 1_000 });
 const noQuorum = { kind: 'unknown', why: 'timeout', responding: 1 } as const;
+const seenServing = { node: 'etcd2', agent: 'up', agentForMs: 1, etcd: 'healthy', etcdForMs: 1 } as const;
 const noSpace = { alarms: [{ memberId: testMemberId(1), type: 'NOSPACE' }] };
 
 function decide(change: Partial<ObservedState>, inputs: Partial<DrainInputs> = {}) {
@@ -65,6 +66,11 @@ test.each<[string, Partial<ObservedState>]>([
   ],
   ['but is not serving', { own: { kind: 'silent', why: 'timeout' }, cluster: cluster([1, 2, 3], [1, 3]) }],
   ['etcd is starting on this host', stoppedState({ kind: 'activating' })],
+  ['etcd.service is masked', stoppedState({ kind: 'masked' })],
+  [
+    'another agent still reaches this member',
+    { ...stopped, peers: [peer(0), peer(1, { sights: [seenServing] })] },
+  ],
   [
     'etcd is starting on this host',
     { ...stoppedState({ kind: 'conditionFailed' }), disk: { kind: 'notChecked' } },

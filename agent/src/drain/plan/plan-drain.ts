@@ -1,7 +1,7 @@
 /** Decides whether this host may go down. */
 import { type MemberId, quorum } from '@etcd-agent/etcd';
 import { type DrainResult, drainText, sortSlowMembersLast } from '@etcd-agent/protocol';
-import { desiredPeers, isStopped, localMemberId } from '../../heal/plan/conditions.js';
+import { desiredPeers, isAlive, isStopped, localMemberId } from '../../heal/plan/conditions.js';
 import {
   guardQuorumWithout,
   type KnownClusterFacts,
@@ -55,13 +55,20 @@ export function planDrain(inputs: DrainInputs): DrainPlan {
       drainText(drain),
       `etcd-agent drain --end   # on ${drain.node}, if it will not be rebooted`,
     );
-  if (localWork !== undefined) return blocked(`${localWork} is in progress`, 'coordinator status');
+  if (localWork !== undefined) return blocked(workText(localWork), 'coordinator status');
   if (cluster.kind === 'unknown') return blocked(`no quorum is reachable (${cluster.why})`);
 
   const others = sortSlowMembersLast(cluster.members, observed.latency.peers).filter(
     ({ id, role }) => role === 'voter' && id !== localMemberId(observed) && cluster.healthy.includes(id),
   );
   const voters = others.map(({ node, id }) => node || id);
+  const { kind } = observed.service;
+  // systemd does not report the process of such a unit, so etcd may be running.
+  if (kind === 'masked' || kind === 'missing')
+    return blocked(
+      `etcd.service is ${kind}, so etcd would not start again`,
+      kind === 'masked' ? 'systemctl unmask etcd' : undefined,
+    );
   if (isConfirmedStopped(inputs)) {
     const { n } = voterCountsWithout(cluster, undefined);
     const isVoter = localMemberEntry(cluster, observed)?.role === 'voter';
@@ -72,6 +79,10 @@ export function planDrain(inputs: DrainInputs): DrainPlan {
   if (blocker !== undefined) return blocker;
   const transferee = cluster.leader === localMemberId(observed) ? others[0] : undefined;
   return { kind: 'ready', voters, claimsNeeded: voters.length, transferee };
+}
+
+export function workText(work: string): string {
+  return `other work is in progress: ${work}`;
 }
 
 export function blocked(reason: string, next = 'etcd-agent status'): DrainBlocked {
@@ -86,12 +97,20 @@ function isConfirmedStopped({ observed, plan: { decision, waiting } }: DrainInpu
     observed.database?.kind === 'checking' ||
     (observed.disk.kind === 'notChecked' && observed.disk.isReading === true) ||
     waiting.at(-1)?.cause === 'askingOthers';
-  return isStopped(observed) && !isStarting;
+  return isStopped(observed) && !isStarting && !isSeenRunning(observed);
+}
+
+/** etcd may run outside its unit. */
+function isSeenRunning({ peers, localNode }: ObservedState): boolean {
+  const sights = peers.flatMap((peer) => (peer.kind === 'up' ? peer.view.sights : []));
+  return sights.some(({ node, etcd }) => node === localNode.node && isAlive(etcd));
 }
 
 function localBlocker(observed: ObservedState): DrainBlocked | undefined {
   const { own, service, journal } = observed;
   if (journal !== undefined) return blocked(`this member is being repaired (${journal.stage})`);
+  if (isStopped(observed) && isSeenRunning(observed))
+    return blocked('etcd.service is stopped, but another agent still reaches this member');
   if (service.kind === 'activating' || service.kind === 'restarting' || isStopped(observed))
     return blocked('etcd is starting on this host');
   const hazard = restartBlocker(observed, false);

@@ -319,7 +319,7 @@ describe("etcd-agent's own share", () => {
         cause: 'reboot',
         delayMs: 60_000,
         delays: [{ kind: 'peers', ms: 60_000, nodes: ['n0', 'n1'], detail: 'n2' }],
-        text: 'the cluster did not serve for 67 to 73 s. n0, n1 rebooted or lost power. Of that time, etcd-agent spent 60 s on n0, n1 waiting for n2',
+        text: 'the cluster did not serve for 67 to 73 s. n0, n1 rebooted or lost power. During the outage, etcd-agent spent 60 s on n0 and n1 waiting for n2 to rule out a rolled-back disk',
       },
     ]);
   });
@@ -363,7 +363,7 @@ describe("etcd-agent's own share", () => {
     const [outage] = mergeOutages([{ node: 'n1', outages: [down('n1', 'stopped', 100, 178, { delays })] }]);
     expect(outageEvent(outage!)).toMatchObject({
       message: expect.stringMatching(
-        /on n1. Of that time, etcd-agent spent 65 s on n1 checking the database and the WAL, and 12 s on n1 starting up$/,
+        /on n1. During the outage, etcd-agent spent 65 s on n1 checking the database and the WAL, and 12 s on n1 starting up$/,
       ),
       evidence: { cause: 'stopped', delayMs: 77_000 },
     });

@@ -23,8 +23,11 @@ export interface Change<Observed, Plan, Result> {
    * for a repair, which must never wait.
    */
   readonly excludesMaintenance: boolean;
-  /** If true, the change takes serving members out of service, so it does not start while a host is drained. */
-  readonly respectsDrain?: boolean;
+  /**
+   * If true, the change takes serving members out of service, so it does not start while a host is drained.
+   * With `ofItsNodes`, only a drain of the outline's nodes matters.
+   */
+  readonly respectsDrain?: true | 'ofItsNodes';
   readonly duringAdoption: AdoptionPolicy;
   /**
    * If true, this is an emergency change. It runs without locking the state directory and proceeds even if the audit

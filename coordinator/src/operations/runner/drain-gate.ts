@@ -6,14 +6,17 @@ import { queryOptional } from '../../cluster/agents/optional-query.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 
 /** A change in an unhealthy cluster may be a repair, so the agents do not report the drain as blocking then. */
-export async function refuseDuringDrain(links: readonly NodeLink[]): Promise<void> {
+export async function refuseDuringDrain(
+  links: readonly NodeLink[],
+  nodes?: readonly string[],
+): Promise<void> {
   const results = await Promise.all(
     links.map((link) => queryOptional(link, ({ call }) => call('peer.drain', {}))),
   );
   const [drain] = results.flatMap((result) =>
     result.kind === 'answered' && result.value.blocksChanges ? (result.value.drain ?? []) : [],
   );
-  if (drain === undefined) return;
+  if (drain === undefined || nodes?.includes(drain.node) === false) return;
   throw new Failure({
     exit: 'refused',
     what: `${drainText(drain)}, so its host may go down at any moment`,

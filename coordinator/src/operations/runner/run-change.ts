@@ -191,16 +191,17 @@ class Run<O, P, R> implements ResourceScope {
     const plan = this.change.plan(observed);
     this.options.stage?.approve(plan, observed);
     const outline = this.change.outline(plan, observed);
-    if (this.change.respectsDrain === true && outline.steps.length > 0 && outline.nodes?.length !== 0)
-      await this.refuseDuringDrain();
+    if (this.change.respectsDrain !== undefined && outline.steps.length > 0 && outline.nodes?.length !== 0)
+      await this.refuseDuringDrain(this.change.respectsDrain === true ? undefined : outline.nodes);
     return { observed, plan, outline };
   }
 
-  private async refuseDuringDrain(): Promise<void> {
-    if (this.connections !== undefined) return refuseDuringDrain(this.connections.links);
+  private async refuseDuringDrain(nodes: readonly string[] | undefined): Promise<void> {
+    if (this.connections !== undefined) return refuseDuringDrain(this.connections.links, nodes);
     if ((await readClusterRecord(this.state)) === undefined) return;
     const cluster = await readCluster(this.state);
-    await withAgents(cluster, cluster.nodeAddresses, ({ links }) => refuseDuringDrain(links));
+    const addresses = cluster.nodeAddresses.filter(({ name }) => nodes?.includes(name) ?? true);
+    await withAgents(cluster, addresses, ({ links }) => refuseDuringDrain(links, nodes));
   }
 
   private async dependentWarnings({ steps, nodes, removed = [] }: ChangeOutline): Promise<string[]> {

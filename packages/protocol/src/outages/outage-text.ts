@@ -40,7 +40,8 @@ const causeTexts: Readonly<Record<OutageCause, (nodes: string) => string>> = {
 };
 
 const delayTexts: Readonly<Record<DelayShare['kind'], (nodes: string, detail: string) => string>> = {
-  peers: (nodes, detail) => `on ${nodes} waiting for ${detail || 'the other agents'}`,
+  peers: (nodes, detail) =>
+    `on ${nodes} waiting for ${detail || 'the other agents'} to rule out a rolled-back disk`,
   checks: (nodes) => `on ${nodes} checking the database and the WAL`,
   agent: (nodes) => `on ${nodes} starting up`,
   backoff: (nodes) => `on ${nodes} backing off after a failed start`,
@@ -70,9 +71,9 @@ export function outageCauseText({ scope, cause, origins, detail, leader, delays 
 function delayText(delays: readonly DelayShare[]): string {
   const shares = delays.map(({ kind, ms, nodes, detail }) => {
     const length = ms >= 600_000 ? `${Math.floor(ms / 60_000)} min` : `${Math.floor(ms / 1_000)} s`;
-    return `${length} ${delayTexts[kind](nodes.join(', '), detail)}`;
+    return `${length} ${delayTexts[kind](nodes.join(' and '), detail)}`;
   });
-  return shares.length === 0 ? '' : `. Of that time, etcd-agent spent ${shares.join(', and ')}`;
+  return shares.length === 0 ? '' : `. During the outage, etcd-agent spent ${shares.join(', and ')}`;
 }
 
 /** In a form that `journalctl --since` accepts. */

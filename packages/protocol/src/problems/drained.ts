@@ -17,7 +17,7 @@ export function duringDrain<P extends Problem>(problem: P, drainedNode: string |
       'systemctl start etcd && etcd-agent drain --end',
     ),
   );
-  const usual = action.kind === 'none' ? [] : [fallback];
+  const usual = [...(action.kind === 'none' ? [] : [fallback]), ...problem.alternatives];
   return {
     ...problem,
     action: waitAction(`${drainedNode} is drained, so its absence is planned`),

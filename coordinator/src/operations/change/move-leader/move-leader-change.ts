@@ -36,6 +36,7 @@ export function moveLeaderChange(
     interruptsMembers: true,
     affectsDependents: false,
     excludesMaintenance: true,
+    respectsDrain: 'ofItsNodes',
     duringAdoption: 'onceTaken',
     async observe() {
       const maintenance = await openMaintenanceContext(context.stateDir);
