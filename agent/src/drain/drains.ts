@@ -42,7 +42,7 @@ export class Drains {
     this.copies = new DrainCopies(host, this.record);
   }
 
-  /** Makes one attempt. Nothing new stays reserved unless it succeeds, or if `signal` is aborted before its end. */
+  /** Makes one attempt. If it fails, or if `signal` is aborted before its end, nothing new stays reserved. */
   async request(request: DrainRequest, signal: AbortSignal): Promise<DrainResult> {
     const first = await this.healer.assess();
     if (first === undefined) return blocked('the agent has no member configuration');
