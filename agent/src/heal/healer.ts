@@ -147,6 +147,7 @@ export class Healer {
         this.wake();
       }),
       this.host.peers.onDisconnect((node) => {
+        this.observer.cluster.noteDisconnect(node);
         // A peer that keeps closing new links must not cause continuous polling.
         if (this.last?.observed.peers.some((peer) => peer.node === node && peer.kind === 'up')) this.wake();
       }),

@@ -16,6 +16,8 @@ import type { ServedReadTracker } from './served-reads.js';
 export class ClusterPoller {
   readonly witness: QuorumWitness;
   private readonly respondedMs = new Map<string, number>();
+  /** That of the latest poll, unless etcd was active. */
+  private futile: FutileQueries | undefined;
   private readonly interruptions = new Set<() => void>();
   private readonly clients: EtcdClients;
   private readonly backgroundProbe: BackgroundProbe;
@@ -49,6 +51,8 @@ export class ClusterPoller {
     // A repair changes the number of voters, so the nodes do not show whether a quorum is possible.
     const voters = ownRuns || journal !== undefined ? [] : others;
     const trusted = isReenrolled ? withoutPeerPins(spec) : spec;
+    const leftBefore = ownRuns ? [] : this.futile?.leftNodes();
+    this.futile = isStarting ? new FutileQueries(clock, this.respondedMs, voters, leftBefore) : undefined;
     const queries = observeCluster(this.host, {
       spec: trusted,
       identity,
@@ -59,7 +63,7 @@ export class ClusterPoller {
       ownEndpoint: await localEndpoint(watched, spec),
       ownRuns,
       light,
-      ...(isStarting && { futile: new FutileQueries(clock, this.respondedMs, voters) }),
+      ...(this.futile && { futile: this.futile }),
     });
     const observation = await (isStarting ? queries : this.unlessInterrupted(queries));
     if (observation === undefined) return undefined;
@@ -74,6 +78,11 @@ export class ClusterPoller {
   /** Call this when the service has changed. A poll of a running member waits for every dead host, but a start must not. */
   interrupt(): void {
     for (const interrupt of this.interruptions) interrupt();
+  }
+
+  /** Call this when another agent has closed its link. */
+  noteDisconnect(node: string): void {
+    this.futile?.noteFailure('agent', node);
   }
 
   /** Closes the etcd connections. The next poll opens new ones. */

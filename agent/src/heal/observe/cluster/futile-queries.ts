@@ -25,6 +25,8 @@ export class FutileQueries {
     private readonly respondedMs: Map<string, number>,
     /** The other nodes, if the local etcd is stopped. */
     private readonly others: readonly string[] = [],
+    /** The result of `leftNodes` for the previous observation. */
+    private readonly leftBefore: readonly string[] = [],
   ) {}
 
   noteView(node: string, view: PeerView): void {
@@ -41,6 +43,11 @@ export class FutileQueries {
   noteFailure(target: Target, node: string): void {
     this.failed[target].add(node);
     for (const listener of this.listeners) listener();
+  }
+
+  /** The nodes whose agent and etcd have both failed a query. */
+  leftNodes(): string[] {
+    return [...this.failed.agent].filter((node) => this.failed.etcd.has(node));
   }
 
   /** Returns the result of `query`, or of `giveUp` if the query is futile. The query then runs out in the background. */
@@ -81,15 +88,19 @@ export class FutileQueries {
 
   /** A leader needs up to two election timeouts to notice this. */
   private lostQuorum(): string | undefined {
-    const { others, failed } = this;
-    const hasLeft = (node: string): boolean => failed.agent.has(node) && failed.etcd.has(node);
-    const present = others.filter((node) => this.absence(node) === undefined && !hasLeft(node)).length;
+    const { others } = this;
+    const left = this.leftNodes();
+    const present = others.filter((node) => this.absence(node) === undefined && !left.includes(node)).length;
     return present < others.length && present < quorum(others.length + 1)
       ? 'too few members are running'
       : undefined;
   }
 
   private absence(node: string): string | undefined {
+    // A host that has powered off since then no longer refuses connections.
+    const isSilent = !this.views.has(node) && !this.statuses.has(node);
+    if (isSilent && this.views.size > 0 && this.leftBefore.includes(node))
+      return 'the host did not respond to the previous query either';
     const respondedMs = this.respondedMs.get(node);
     if (respondedMs !== undefined && this.clock.monotonicMs() - respondedMs < responseValidMs)
       return undefined;

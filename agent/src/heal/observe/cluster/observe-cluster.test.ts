@@ -113,6 +113,18 @@ test.each([
   },
 );
 
+test('a host that has left during the previous observation is not awaited again, unless it responds', async () => {
+  const clock = { ...systemClock, sleep: async () => {} };
+  const respondedMs = new Map([['c', clock.monotonicMs()]]);
+  const view = { sights: [] } as unknown as PeerView;
+  const futile = new FutileQueries(clock, respondedMs, ['b', 'c'], ['c']);
+  const query = () => futile.race('etcd', 'c', setImmediate('awaited'), () => 'abandoned');
+  futile.noteView('b', view);
+  expect(await query()).toBe('abandoned');
+  futile.noteView('c', view);
+  expect(await query()).toBe('awaited');
+});
+
 test('one failing member does not hide an alarm', async () => {
   const etcd = new FakeCluster();
   etcd.alarms = [{ type: 'CORRUPT', memberId: etcd.leader }];

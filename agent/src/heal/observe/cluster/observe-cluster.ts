@@ -188,7 +188,7 @@ async function observeEndpoint(
       if (!(error instanceof EtcdError)) throw error;
       refused ||= error.kind === 'permissionDenied';
       timedOut ||= error.kind === 'deadline';
-      if (error.kind === 'unreachable') futile?.noteFailure('etcd', node);
+      if (error.kind === 'unreachable' || error.kind === 'deadline') futile?.noteFailure('etcd', node);
       failures.add(shortened(error.reason));
       return undefined;
     }
