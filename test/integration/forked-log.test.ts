@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { lastWalIndex, walDir } from '../hosts/lab/data-dir.js';
 import { expectExit, rotatingEtcdVersion, type TestCluster } from '../support/index.js';
 import type { TestNode } from '../support/test-node.js';
 import { waitFor } from '../support/wait.js';
@@ -14,7 +15,6 @@ import { backUpHost, powerOff, restoreHost } from '../worlds/loopback/faults.js'
 const version = rotatingEtcdVersion('3.5.37', '3.7.5', '3.4.23', '3.6.18');
 const waitMs = 90_000;
 const lostWrites = 12;
-/** The cluster passes the lost indexes, so that only the entries themselves reveal the fork. */
 const keptWrites = 20;
 
 let world: BucketWorld;
@@ -56,10 +56,25 @@ function waitForEvent(node: TestNode, pattern: RegExp, after = 0): Promise<void>
     .toMatch(pattern);
 }
 
+async function clusterIndex(): Promise<number> {
+  const { stdout } = await cluster.etcdctl(['endpoint', 'status', '-w', 'json'], [reverted]);
+  return JSON.parse(stdout)[0].Status.raftIndex;
+}
+
+/**
+ * Extends the cluster's log past the lost one, so that only the entries themselves reveal the fork. The number of writes
+ * does not ensure that, because the agents also append entries while a member is absent.
+ */
+async function passLostIndexes(): Promise<void> {
+  const missing = lastWalIndex(walDir(current.dataDir)) - (await clusterIndex());
+  // Listing the alarms appends an entry, and changes no key.
+  for (let count = 0; count < missing; count += 1)
+    expectExit(await cluster.etcdctl(['alarm', 'list'], [reverted]), 0);
+}
+
 /** Waits until the up-to-date host has stored the position of the member that will be reverted. */
 async function waitForWitness(): Promise<void> {
-  const { stdout } = await cluster.etcdctl(['endpoint', 'status', '-w', 'json'], [reverted]);
-  const { raftIndex } = JSON.parse(stdout)[0].Status;
+  const raftIndex = await clusterIndex();
   const hasRecorded = () => {
     const { members = [] } = JSON.parse(current.read('agent', 'positions.json') ?? '{}');
     return members.filter(({ index }: { index: string }) => Number(index) >= raftIndex).length === 2;
@@ -108,6 +123,7 @@ describe.runIf(needs('s3'))(`etcd ${version}`, () => {
   });
 
   test('a returning member with writes that the cluster lacks stays stopped, and is reported', async () => {
+    await passLostIndexes();
     await boot(current, 'impatient');
     await waitForEvent(current, /waiting writesLost .*another entry/);
     const status = await cluster.coordinator(['status', '-o', 'json']);
