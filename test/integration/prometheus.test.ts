@@ -76,6 +76,17 @@ describe.runIf(needs('prometheus'))('Prometheus with the exported files', () => 
     expect(await everFired()).toEqual([]);
   });
 
+  test('a drain is visible on all nodes and fires no alert', async () => {
+    const drain = ['--config', join(playground, 'etcd0', 'agent.yaml'), 'drain'];
+    expectExit(await runProgram(programPaths.agent, drain), 0);
+    const isReported = async () =>
+      (await prometheus.query('etcd_agent_drain_end_timestamp_seconds{peer="etcd0"} > time()')).length === 3;
+    await waitFor('the drain on all nodes', isReported, waitMsMax, 500);
+    expectExit(await runProgram(programPaths.agent, [...drain, '--end']), 0);
+    await everyTargetIsScraped();
+    expect(await everFired()).toEqual([]);
+  });
+
   test('a repair fires no alert', async () => {
     const wipe = ['playground', 'break', 'leader', '--wipe', '--dir', playground];
     expectExit(await runProgram(programPaths.coordinator, wipe), 0);
@@ -144,6 +155,15 @@ describe.runIf(needs('prometheus'))('Prometheus with the exported files', () => 
     const health = queries[0]!;
     expect((await prometheus.query(health))[0]?.value[1]).toBe('0');
     expect((await prometheus.query(`max_over_time((${health})[30m:5s])`))[0]?.value[1]).toBe('2');
+  });
+
+  test('the return of the two hosts fires EtcdClusterOutage', async () => {
+    const up = ['playground', 'up', '--detach', '--dir', playground];
+    expectExit(await runProgram(programPaths.coordinator, up), 0);
+    const hasFired = async () => (await everFired()).includes('EtcdClusterOutage');
+    await waitFor('the alert', hasFired, waitMsMax, 500);
+    const [length] = await prometheus.query('max(etcd_agent_cluster_outage_duration_seconds)');
+    expect(Number(length?.value[1])).toBeGreaterThanOrEqual(10);
   });
 
   test('every rule evaluates, and every series that it selects exists', async () => {
