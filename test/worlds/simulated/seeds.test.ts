@@ -39,6 +39,8 @@ const damageSeeds = 7;
 const forcedSeeds = 14;
 /** Each situation with quick and with slow checks, and 24 rounds of reboots. `npm run sim -- --boots` runs any number. */
 const bootSeeds = 36;
+/** The quorum is lost during a slow database check, and a host loses power during the comparison of the logs. */
+const interruptedChecks = [60_247, 60_316];
 const minutes = 60_000;
 
 describe('a cluster under random faults', () => {
@@ -78,7 +80,10 @@ describe('a majority with sound data', () => {
   it('serves soon after its boot, also with slow checks and in a round of reboots', {
     timeout: 40 * minutes,
   }, async () => {
-    await expectNoFailures(seedJobs(1, bootSeeds, undefined, bootSeedPrefix));
+    await expectNoFailures([
+      ...seedJobs(1, bootSeeds, undefined, bootSeedPrefix),
+      ...interruptedChecks.flatMap((seed) => seedJobs(seed, 1, undefined, bootSeedPrefix)),
+    ]);
   });
 });
 

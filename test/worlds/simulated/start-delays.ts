@@ -16,6 +16,8 @@ const noticedMs = { shutdown: 3_000, powerCut: 12_000 };
 const servedMsMin = 3_000;
 /** Less than five minutes by the time between two polls. */
 const quorumAgeMsMax = 285_000;
+/** The logs are compared when the disk check ends. A host that loses power just then makes a read and a query time out. */
+const comparison = { windowMs: 500, timeoutMs: 12_000 };
 
 interface Absence {
   readonly noticedMs: number;
@@ -30,8 +32,12 @@ export class StartDelays {
   /** By node: since when its agent has been running, and since when it has had no reason to wait. */
   readonly #agentSinceMs = new Map<string, number>();
   readonly #dueSinceMs = new Map<string, number>();
+  /** By node: when its agent first lacked the reports of the others, which starts the one-minute wait. */
+  readonly #waitSinceMs = new Map<string, number>();
   /** By node: since when it has served with a working agent, under the same leader. */
   readonly #servingSinceMs = new Map<string, number>();
+  /** By node: when its comparison with a host that has lost power times out. */
+  readonly #comparedMs = new Map<string, number>();
   readonly #returnedMs = new Map<string, number>();
   #leader: string | undefined;
   #servedTerm = 0;
@@ -53,6 +59,14 @@ export class StartDelays {
     const upMs = this.cluster.clock.nowMs - (this.#returnedMs.get(node) ?? 0);
     const delayMs = isClean && upMs > noticedMs.powerCut ? noticedMs.shutdown : noticedMs.powerCut;
     this.#absences.set(node, { noticedMs: delayMs, witnesses: new Map() });
+    if (!isClean) this.#interruptComparisons();
+  }
+
+  #interruptComparisons(): void {
+    const { nowMs } = this.cluster.clock;
+    for (const [node, sinceMs] of this.#agentSinceMs)
+      if (Math.abs(nowMs - sinceMs - this.cluster.host(node).checkMs) < comparison.windowMs)
+        this.#comparedMs.set(node, nowMs + comparison.timeoutMs);
   }
 
   #observeQuorum(): void {
@@ -83,17 +97,26 @@ export class StartDelays {
     const { nowMs } = this.cluster.clock;
     const isPending = this.#agentRuns(node) && this.#etcdOf(node) === undefined;
     const pendingMs = noteSince(this.#agentSinceMs, node, isPending, nowMs);
-    const isChecked = isPending && pendingMs >= this.cluster.host(node).checkMs;
-    const isDue = isChecked && (pendingMs >= peerWaitMs + decisionMsMax || !this.#mayWait(node));
+    const isChecked =
+      isPending && pendingMs >= this.cluster.host(node).checkMs && nowMs >= (this.#comparedMs.get(node) ?? 0);
+    const hasWaited = isPending && (this.#waitSinceMs.has(node) || this.#lacksReports());
+    const waitedMs = noteSince(this.#waitSinceMs, node, hasWaited, nowMs);
+    const isDue = isChecked && (waitedMs >= peerWaitMs + decisionMsMax || !this.#mayWait(node));
     const dueMs = noteSince(this.#dueSinceMs, node, isDue, nowMs);
     if (dueMs > decisionMsMax)
       this.invariants.note('I27', `${node} has had no reason to delay its start for ${Math.round(dueMs)} ms`);
   }
 
+  /** Whether the hosts without an agent could have formed a quorum with one other member. */
+  #lacksReports(): boolean {
+    const { nodes } = this.cluster;
+    return nodes.filter((node) => !this.#agentRuns(node)).length + 1 >= majority(nodes.length);
+  }
+
   #mayWait(node: string): boolean {
+    if (!this.#lacksReports()) return false;
     const { nodes, clock, etcd } = this.cluster;
     const missing = nodes.filter((other) => !this.#agentRuns(other));
-    if (missing.length + 1 < majority(nodes.length)) return false;
     const hasServedWithout = (witness: string, absent: string): boolean => {
       const servedMs = this.#absences.get(absent)?.witnesses.get(witness);
       return servedMs !== undefined && clock.nowMs - servedMs < quorumAgeMsMax;
