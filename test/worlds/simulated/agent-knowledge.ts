@@ -37,6 +37,8 @@ export class AgentKnowledge {
   readonly #impairedMs = new Map<string, number>();
   /** By `PEER HOST MISSING`: when the first two last served while the peer could not reach the third. */
   readonly #sharedQuorumMs = new Map<string, number>();
+  /** By `HOST OTHER`: when the first last reached the second. */
+  readonly #reachedMs = new Map<string, number>();
   /** By `HOST OTHER`: when the first last failed to reach the second. */
   readonly #missedMs = new Map<string, number>();
   /** By host: the report for which its agent has kept etcd stopped. */
@@ -62,7 +64,9 @@ export class AgentKnowledge {
     this.observeReachability();
     const { nodes } = this.cluster;
     if (this.#ageMs(this.#respondedMs, node) <= responseAgeMsMax) return undefined;
-    const responding = this.#responding(node);
+    const responding = nodes.filter(
+      (peer) => this.#ageMs(this.#reachedMs, `${node} ${peer}`) <= responseAgeMsMax,
+    );
     const missing = nodes.filter((other) => other !== node && !responding.includes(other));
     const vouches = (peer: string): boolean =>
       missing.every(
@@ -117,8 +121,9 @@ export class AgentKnowledge {
     const { nodes, clock } = this.cluster;
     for (const node of nodes) {
       const { powered, service } = this.cluster.host(node);
-      if (this.#responding(node).length >= Math.ceil(nodes.length / 2))
-        this.#respondedMs.set(node, clock.nowMs);
+      const responding = this.#responding(node);
+      for (const peer of responding) this.#reachedMs.set(`${node} ${peer}`, clock.nowMs);
+      if (responding.length >= Math.ceil(nodes.length / 2)) this.#respondedMs.set(node, clock.nowMs);
       if (!powered) this.#waitingSinceMs.delete(node);
       else if (this.#agentRuns(node) && service.process === undefined && !this.#waitingSinceMs.has(node))
         this.#waitingSinceMs.set(node, clock.nowMs);

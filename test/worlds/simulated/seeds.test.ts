@@ -39,8 +39,8 @@ const damageSeeds = 7;
 const forcedSeeds = 14;
 /** Each situation with quick and with slow checks, and 24 rounds of reboots. `npm run sim -- --boots` runs any number. */
 const bootSeeds = 36;
-/** The quorum is lost during a slow database check, and a host loses power during the comparison of the logs. */
-const interruptedChecks = [60_247, 60_316];
+/** A host loses power during another's database check, during its comparison of the logs, and just before its start. */
+const interruptedChecks = [60_247, 60_316, 70_045];
 const minutes = 60_000;
 
 describe('a cluster under random faults', () => {
