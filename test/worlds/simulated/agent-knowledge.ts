@@ -64,15 +64,14 @@ export class AgentKnowledge {
     this.observeReachability();
     const { nodes } = this.cluster;
     if (this.#ageMs(this.#respondedMs, node) <= responseAgeMsMax) return undefined;
-    const responding = nodes.filter(
-      (peer) => this.#ageMs(this.#reachedMs, `${node} ${peer}`) <= responseAgeMsMax,
-    );
+    const responding = this.#responding(node);
     const missing = nodes.filter((other) => other !== node && !responding.includes(other));
     const vouches = (peer: string): boolean =>
-      missing.every(
-        (other) => this.#ageMs(this.#sharedQuorumMs, `${peer} ${node} ${other}`) <= sharedQuorumMsMax,
-      );
-    if (responding.some(vouches)) return undefined;
+      this.#ageMs(this.#reachedMs, `${node} ${peer}`) <= responseAgeMsMax &&
+      missing
+        .filter((other) => other !== peer)
+        .every((other) => this.#ageMs(this.#sharedQuorumMs, `${peer} ${node} ${other}`) <= sharedQuorumMsMax);
+    if (nodes.some(vouches)) return undefined;
     return this.#waitingSinceMs.has(node) ? this.#ageMs(this.#waitingSinceMs, node) : 0;
   }
 
