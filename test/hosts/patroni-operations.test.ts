@@ -166,7 +166,7 @@ function defineTests(lab: Lab): void {
     await coordinator('member replace etcd1 --yes');
     await expectUndisturbed();
     await editTopology('/name: spare/d');
-    await coordinator(`${converge} --remove spare --confirm etcd-cluster`);
+    await coordinator(`${converge} --remove spare --confirm prod`);
     await expectUndisturbed();
   });
 

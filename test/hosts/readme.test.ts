@@ -133,7 +133,7 @@ function defineTests(lab: Lab): void {
        mv /var/lib/etcd-coordinator lost-state
        coordinator state import state.enc --passphrase-file passphrase
        coordinator snapshot save now.db
-       coordinator restore now.db --yes --confirm etcd-cluster`,
+       coordinator restore now.db --yes --confirm prod`,
     );
     expect(await converged('')).toEqual([false]);
     expect(mirror.requests).toHaveLength(5);

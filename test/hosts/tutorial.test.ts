@@ -102,7 +102,7 @@ function defineTests(lab: Lab): void {
       '/root/s3.ini': readFileSync(first.path('/etc/etcd-coordinator/s3-credentials')),
       [webhookUrl]: readFileSync(first.path(webhookUrl)),
     };
-    const durableKeys = await simulateTotalLoss(lab.hosts, bucket, application, 'etcd-cluster');
+    const durableKeys = await simulateTotalLoss(lab.hosts, bucket, application, 'prod');
     await lab.onAll((host) => host.reinstall());
     await lab.onAll((host) => host.boot());
     await prepareOperatorHost(lab, first);
@@ -111,7 +111,7 @@ function defineTests(lab: Lab): void {
     for (const [path, bytes] of Object.entries(keptFiles))
       writeFileSync(first.path(path), bytes, { mode: 0o600 });
 
-    const output = await replayShellBlock(first, guide.text, 0, { answer: 'etcd-cluster' });
+    const output = await replayShellBlock(first, guide.text, 0, { answer: 'prod' });
 
     // The second download is verified with the digest in the backup.
     const archive = '/v3.6.18/etcd-v3.6.18-linux-amd64.tar.gz';

@@ -47,6 +47,10 @@ export const setupCommands = {
     summary: 'print a topology file for a new cluster',
     options: {
       addresses: positionalArgument('[addresses...]'),
+      name: stringOption(
+        '--name <name>',
+        'cluster name, which cannot be changed later (default: etcd-cluster)',
+      ),
       application: stringOption(
         '--for <application>',
         'use the settings that this application needs',
@@ -57,7 +61,7 @@ export const setupCommands = {
 Each address is an IP address, a DNS name or NAME=ADDRESS. No host is contacted. Without addresses, the command prints
 an annotated example to edit.`,
     examples: [
-      'template 10.0.0.1 10.0.0.2 10.0.0.3 --for patroni > cluster.yaml',
+      'template 10.0.0.1 10.0.0.2 10.0.0.3 --name prod --for patroni > cluster.yaml',
       'template --schema > cluster.schema.json',
     ],
     ignoresStateFlag: true,

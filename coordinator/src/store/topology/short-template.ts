@@ -1,6 +1,7 @@
 /** The production topology that `coordinator template ADDRESS...` prints. */
 import { recommendedVersion } from '@etcd-agent/etcd';
 import { Document } from 'yaml';
+import { clusterNameLine } from './template.js';
 import type { TemplateNode } from './template-nodes.js';
 
 export type TemplateApplication = 'patroni' | 'kubernetes';
@@ -15,11 +16,15 @@ const etcdSettingsFor: Readonly<Record<TemplateApplication, string>> = {
 };
 
 /** The result has at most 30 lines, even with nine nodes. */
-export function shortTemplate(nodes: readonly TemplateNode[], application?: TemplateApplication): string {
+export function shortTemplate(
+  nodes: readonly TemplateNode[],
+  application?: TemplateApplication,
+  name?: string,
+): string {
   const nodeLines = nodes.map((node) => new Document(node, { flow: true }).toString({ lineWidth: 0 }).trim());
   return `# To apply this file, now and after every edit: coordinator apply -f cluster.yaml --converge
 # For more settings, run coordinator template without addresses.
-name: etcd-cluster                   # cannot be changed later
+${clusterNameLine(name).padEnd(36)} # cannot be changed later
 nodes:
   - ${nodeLines.join('\n  - ')}
 etcd:

@@ -1,12 +1,22 @@
 import { recommendedVersion } from '@etcd-agent/etcd';
+import { stringify } from 'yaml';
 import { etcdSettings } from './schema/etcd-settings.js';
 
 const settingLines = Object.values(etcdSettings).flatMap(({ template }) => template);
 
+/** Quotes a name that YAML would read as another type, such as `007`. */
+export function clusterNameLine(name = 'etcd-cluster'): string {
+  return stringify({ name }).trimEnd();
+}
+
+export function annotatedTemplate(name: string | undefined): string {
+  return topologyTemplate.replace(clusterNameLine(), clusterNameLine(name));
+}
+
 /** The annotated example topology printed by `coordinator template`. */
 export const topologyTemplate = `# Topology of an etcd cluster. Unknown keys are errors.
 # To create the cluster, and after every later edit, run: coordinator apply -f cluster.yaml --converge
-name: etcd-cluster
+${clusterNameLine()}
 
 # One entry per host. Use an odd number: three nodes tolerate one failure, five tolerate two.
 nodes:

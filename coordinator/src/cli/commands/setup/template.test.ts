@@ -7,8 +7,13 @@ import { templateHandler } from './template.js';
 
 const three = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
 
-async function template(addresses: string[], application?: TemplateApplication) {
-  const { table = '', notes } = await templateHandler({} as never, { addresses, application, schema: false });
+async function template(addresses: string[], application?: TemplateApplication, name?: string) {
+  const { table = '', notes } = await templateHandler({} as never, {
+    addresses,
+    name,
+    application,
+    schema: false,
+  });
   return { table, notes: JSON.stringify(notes), ...parseTopology(table, 'cluster.yaml', () => '') };
 }
 
@@ -91,4 +96,31 @@ it.each([
 it('without addresses, the annotated file is printed and --for is refused', async () => {
   expect((await template([])).table).toBe(topologyTemplate.trimEnd());
   await expect(template([], 'patroni')).rejects.toThrow('--for requires the addresses');
+});
+
+it.each(['prod', '007', 'null', '1e3', 'a'.repeat(63)])(
+  '--name %s is the name in both templates',
+  async (name) => {
+    for (const addresses of [three, []])
+      expect((await template(addresses, undefined, name)).topology.name).toBe(name);
+  },
+);
+
+it('without --name, the cluster is called etcd-cluster', async () => {
+  for (const addresses of [three, []]) expect((await template(addresses)).topology.name).toBe('etcd-cluster');
+});
+
+it.each(['', 'my cluster', 'prod-', 'a'.repeat(64), 'a\nb: c'])(
+  '--name %j is refused with the rule for names',
+  async (name) => {
+    for (const addresses of [three, []])
+      await expect(template(addresses, undefined, name)).rejects.toMatchObject({
+        parts: { exit: 'usage', what: expect.stringMatching(/^--name .* use 1 to 63 letters, digits, dots/) },
+      });
+  },
+);
+
+it('--schema refuses --name', async () => {
+  const options = { addresses: [], name: 'prod', application: undefined, schema: true };
+  await expect(templateHandler({} as never, options)).rejects.toThrow('no --name');
 });

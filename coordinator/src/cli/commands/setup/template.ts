@@ -1,20 +1,21 @@
 /** `coordinator template`: prints a topology for the given addresses, the annotated example or the JSON schema. */
 
+import { nameSchema } from '@etcd-agent/protocol';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { coordinator, rerunCommandWithOption } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
 import { parseTopology } from '../../../store/topology/read.js';
 import { topologyJsonSchema } from '../../../store/topology/schema/schema.js';
 import { shortTemplate } from '../../../store/topology/short-template.js';
-import { topologyTemplate } from '../../../store/topology/template.js';
+import { annotatedTemplate } from '../../../store/topology/template.js';
 import { parseTemplateNodes } from '../../../store/topology/template-nodes.js';
 import type { CliOptions } from '../../definitions/index.js';
 
 export async function templateHandler(
   _context: CommandContext,
-  { addresses, application, schema }: CliOptions<'template'>,
+  { addresses, name, application, schema }: CliOptions<'template'>,
 ): Promise<CommandView> {
   if (application !== undefined && addresses.length === 0)
     throw new Failure({
@@ -22,18 +23,25 @@ export async function templateHandler(
       what: '--for requires the addresses of the hosts',
       next: `${coordinator()} template ADDRESS ADDRESS ADDRESS --for ${application} > cluster.yaml`,
     });
-  if (schema && addresses.length > 0)
+  if (schema && (addresses.length > 0 || name !== undefined))
     throw new Failure({
       exit: 'usage',
-      what: '--schema takes no addresses',
+      what: '--schema takes no addresses and no --name',
       next: `${coordinator()} template --schema`,
     });
   if (schema) {
     const document = { kind: 'TopologySchema', schema: topologyJsonSchema() };
     return { document, table: JSON.stringify(document.schema, null, 2) };
   }
-  if (addresses.length === 0) return templateView(topologyTemplate, 'edit it, then', []);
-  const text = shortTemplate(parseTemplateNodes(addresses), application);
+  const nameIssue = nameSchema.optional().safeParse(name).error?.issues[0];
+  if (nameIssue !== undefined)
+    throw new Failure({
+      exit: 'usage',
+      what: `--name ${JSON.stringify(name)} ${nameIssue.message}`,
+      next: rerunCommandWithOption('--name', 'NAME'),
+    });
+  if (addresses.length === 0) return templateView(annotatedTemplate(name), 'edit it, then', []);
+  const text = shortTemplate(parseTemplateNodes(addresses), application, name);
   const { warnings } = parseTopology(text, 'the generated topology', () => '');
   return templateView(
     text,
