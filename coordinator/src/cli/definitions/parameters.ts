@@ -28,8 +28,14 @@ class ValueOption<Value> implements CliParameter<Value> {
     return new ValueOption(this.option.makeOptionMandatory());
   }
 
-  choices<const Choice extends string>(choices: readonly Choice[]): ValueOption<Choice | undefined> {
-    return new ValueOption(this.option.choices(choices));
+  /** `aliases` are further spellings, which the help omits and the handler never receives. */
+  choices<const Choice extends string>(
+    choices: readonly Choice[],
+    aliases: Readonly<Record<string, NoInfer<Choice>>> = {},
+  ): ValueOption<Choice | undefined> {
+    const { parseArg } = this.option.choices(choices);
+    const resolve = (value: string): string => new Map(Object.entries(aliases)).get(value) ?? value;
+    return new ValueOption(this.option.argParser((value, previous) => parseArg?.(resolve(value), previous)));
   }
 
   env(name: string): ValueOption<Value> {

@@ -40,6 +40,7 @@ export const securityCommands = {
       expiry: stringOption('--expiry <duration>', 'certificate lifetime, such as 90d (default: pki.expiry)'),
       program: stringOption('--for <program>', 'print the connection settings for this program').choices(
         clientPrograms,
+        { kubernetes: 'kube-apiserver' },
       ),
     },
     examples: ['certs client patroni --for patroni', 'certs client app --csr app.csr --out ./app'],

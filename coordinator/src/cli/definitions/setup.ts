@@ -54,12 +54,12 @@ export const setupCommands = {
       application: stringOption(
         '--for <application>',
         'use the settings that this application needs',
-      ).choices(['patroni', 'kubernetes']),
+      ).choices(['patroni', 'kubernetes'], { 'kube-apiserver': 'kubernetes' }),
       schema: flagOption('--schema', 'print the JSON schema instead, for use in editors'),
     },
     details: `
-Each address is an IP address, a DNS name or NAME=ADDRESS. No host is contacted. Without addresses, the command prints
-an annotated example to edit.`,
+Each address is an IP address, a DNS name or NAME=ADDRESS. Separate them with spaces or commas. No host is contacted.
+Without addresses, the command prints an annotated example to edit.`,
     examples: [
       'template 10.0.0.1 10.0.0.2 10.0.0.3 --name prod --for patroni > cluster.yaml',
       'template --schema > cluster.schema.json',

@@ -76,9 +76,14 @@ it.each([
   ['10.0.0.256', 'not an IP address'],
   ['10.0.2', 'not an IP address'],
   ['10.0.0.l', 'not an IP address'],
-  ['10.0.0.2,10.0.0.3', 'not an IP address'],
-  ['10.0.0.2:2379', 'not an IP address'],
-  ['root@db1', 'not an IP address'],
+  ['10.0.0.2,10.0.0.1', 'listed twice'],
+  ['', 'not an IP address'],
+  ['10.0.0.2:2379', 'remove the port ":2379"'],
+  ['[fd00::2]:2379', 'remove the port ":2379"'],
+  ['fd00:::2', 'such as 10.0.0.1'],
+  ['root@db1', 'remove the user "root@" (for ssh, use apply --user)'],
+  ['https://db1:2379', 'remove the scheme "https://" and the port ":2379"'],
+  ['10.0.0.2/24', 'remove the prefix length "/24"'],
   ['db1\nname: x', 'not an IP address'],
   ['fe80::1%eth0', 'not an IP address'],
   ['b=', 'not an IP address'],
@@ -123,4 +128,21 @@ it.each(['', 'my cluster', 'prod-', 'a'.repeat(64), 'a\nb: c'])(
 it('--schema refuses --name', async () => {
   const options = { addresses: [], name: 'prod', application: undefined, schema: true };
   await expect(templateHandler({} as never, options)).rejects.toThrow('no --name');
+});
+
+it.each([
+  [['10.0.0.1,10.0.0.2,10.0.0.3']],
+  [['10.0.0.1,', '10.0.0.2,', '10.0.0.3']],
+  [['10.0.0.1 10.0.0.2, etcd2=10.0.0.3']],
+])('the list %j gives the same topology as three arguments', async (words) => {
+  expect((await template(words)).table).toBe((await template(three)).table);
+});
+
+it('a topology file with a user in an address names the user too', () => {
+  const text = 'name: c\nnodes: [{ name: a, address: root@db1 }]';
+  expect(() => parseTopology(text, 'c.yaml', () => '')).toThrow(
+    expect.objectContaining({
+      parts: expect.objectContaining({ where: [expect.stringContaining('remove the user "root@"')] }),
+    }),
+  );
 });

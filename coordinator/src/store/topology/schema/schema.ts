@@ -5,6 +5,7 @@ import { expiryMsMax, subjectNameSchema } from '@etcd-agent/pki';
 import { nameSchema, pathSchema, portSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { goDurationText } from '../../../base/durations.js';
+import { addressHint } from '../address-hint.js';
 import { etcdSettingSchemas } from './etcd-settings.js';
 import { healingSchema } from './healing-settings.js';
 import { installSchema } from './install-settings.js';
@@ -33,7 +34,7 @@ export const hostSchema = z
   .string()
   .refine((text) => isIP(text) !== 0 || hostName.test(text), {
     error: (issue) =>
-      `${JSON.stringify(issue.input)} is not an IP address or a DNS name, such as 10.0.0.1 or etcd0.example.org`,
+      `${JSON.stringify(issue.input)} is not an IP address or a DNS name${addressHint(String(issue.input))}`,
     abort: true,
   })
   .refine((text) => isIP(text) === 0 || address.safeParse(text).success, {
