@@ -6,6 +6,7 @@
 import type { DnsReport, PlaintextConnections } from '@etcd-agent/protocol';
 import { collectAnswers } from '../../cluster/agents/optional-query.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
+import { patroniHostsSetting } from '../../cluster/patroni/plan/hosts-setting.js';
 import { resolvedAddresses } from '../../cluster/preflight/check-dns.js';
 import { resolveNodeHostnames } from '../../cluster/preflight/resolve-names.js';
 import { isLoopback, isWildcard, urlHost } from '../../store/topology/addresses.js';
@@ -100,13 +101,13 @@ export function connectedClientNotes(
   clients: readonly ConnectedClient[],
   after: readonly NodeAddress[],
 ): string[] {
-  const hosts = after.map(({ clientURL }) => new URL(clientURL).host);
+  const endpoints = after.map(({ clientURL }) => clientURL);
   return [
     ...clients.map(
       ({ node, address, connections }) =>
         `${address} is connected to ${node} (${connections} ${connections === 1 ? 'connection' : 'connections'})`,
     ),
-    `endpoints for kube-apiserver: --etcd-servers=${after.map(({ clientURL }) => clientURL).join(',')}`,
-    `endpoints for Patroni: hosts: ${hosts.join(',')}`,
+    `endpoints for kube-apiserver: --etcd-servers=${endpoints.join(',')}`,
+    `endpoints for Patroni: ${patroniHostsSetting(endpoints)}`,
   ];
 }

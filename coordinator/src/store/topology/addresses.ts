@@ -37,3 +37,8 @@ export function urlPort(url: string): number {
 export function urlHost(url: string): string {
   return new URL(url).hostname.replace(/^\[|\]$/g, '');
 }
+
+/** Unlike `URL.host`, the result also includes the ports 80 and 443. */
+export function urlHostAndPort(url: string): string {
+  return `${new URL(url).hostname}:${urlPort(url)}`;
+}

@@ -1,4 +1,6 @@
 /** Generates configuration snippets for etcd clients, listing the endpoints and TLS file paths. Performs no I/O. */
+import { patroniHostsSetting } from '../../../../cluster/patroni/plan/hosts-setting.js';
+import { urlHostAndPort } from '../../../../store/topology/addresses.js';
 
 export const clientPrograms = ['kube-apiserver', 'patroni', 'prometheus'] as const;
 export type ClientProgram = (typeof clientPrograms)[number];
@@ -30,7 +32,6 @@ export function clientConfigSnippet(
 ): string {
   const at = (name: string) => `${clientTlsDirectories[program]}/${name}`;
   const { ca, certificate, key } = clientTlsFileNames;
-  const hosts = endpoints.map((url) => new URL(url).host);
   return {
     'kube-apiserver': [
       `--etcd-servers=${endpoints.join(',')}`,
@@ -40,7 +41,7 @@ export function clientConfigSnippet(
     ],
     patroni: [
       'etcd3:',
-      `  hosts: ${hosts.map((host) => (host.startsWith('[') ? `'${host}'` : host)).join(',')}`,
+      `  ${patroniHostsSetting(endpoints)}`,
       '  protocol: https',
       `  cacert: ${at(ca)}`,
       `  cert: ${at(certificate)}`,
@@ -58,7 +59,7 @@ export function clientConfigSnippet(
       `      cert_file: ${at(certificate)}`,
       `      key_file: ${at(key)}`,
       '    static_configs:',
-      `      - targets: [${hosts.map((host) => `'${host}'`).join(', ')}]`,
+      `      - targets: [${endpoints.map((url) => `'${urlHostAndPort(url)}'`).join(', ')}]`,
     ],
   }[program].join('\n');
 }
