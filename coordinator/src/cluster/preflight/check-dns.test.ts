@@ -58,3 +58,29 @@ it('accepts loopback only if all nodes run on one machine', () => {
 it('reports an agent that is too old to check DNS names', () => {
   expect(dnsProblems([{ nodeAddress: nodes[0]!, report: undefined }])).toMatchObject([{ kind: 'oldAgent' }]);
 });
+
+it.each([
+  [
+    'the address that the other host uses',
+    ['10.9.0.1', '10.0.0.1'],
+    ['10.0.0.1'],
+    'this line: 10.0.0.1 a.test',
+  ],
+  ['its only routable address', ['127.0.0.1', 'fe80::1', 'fd00::1'], [], 'this line: fd00::1 a.test'],
+  ['its own address, not a wrong record', ['10.0.0.1'], ['10.0.0.9'], 'this line: 10.0.0.1 a.test'],
+  [
+    'a placeholder if it has several',
+    ['10.9.0.1', '10.0.0.1'],
+    [],
+    'a line with the address that the other nodes reach: ADDRESS a.test',
+  ],
+])('the advice for a host that maps its name to loopback has %s', (_, local, onB, line) => {
+  const [problem] = dnsProblems([
+    { nodeAddress: nodes[0]!, report: { local, lookups: [{ name: 'a.test', addresses: ['127.0.1.1'] }] } },
+    {
+      nodeAddress: nodes[1]!,
+      report: { local: ['10.0.0.2'], lookups: [{ name: 'a.test', addresses: onB }] },
+    },
+  ]);
+  expect(problem?.next).toBe(`on a, remove a.test from the 127.0.1.1 line in /etc/hosts, and add ${line}`);
+});

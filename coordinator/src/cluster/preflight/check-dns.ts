@@ -44,9 +44,9 @@ export function dnsProblems(hosts: readonly HostDnsLookups[]): DnsProblem[] {
         return problem('unresolved', `cannot resolve ${name}: ${error}`, nameWrongAdvice({ node, name }));
       if (!isOneMachine && addresses.some(isLoopback))
         return problem('loopback', `${resolves}, a loopback address`, {
-          next: `on ${node}: grep -nF ${name} /etc/hosts   # then remove the name from the loopback line, or use an IP address in the topology file`,
+          next: `on ${node}, remove ${name} from the ${addresses.find(isLoopback)} line in /etc/hosts, and add ${hostsLine(name, hosts)}`,
         });
-      const owner = hosts.find((each) => dnsNamesOf([each.nodeAddress]).includes(name));
+      const owner = ownerOf(name, hosts);
       if (owner?.report === undefined) return [];
       const { local } = owner.report;
       if (addresses.every((each) => isLocalAddress(each, local))) return [];
@@ -69,6 +69,27 @@ export function dnsProblems(hosts: readonly HostDnsLookups[]): DnsProblem[] {
 export function resolvedAddresses(address: string, report: DnsReport | undefined): readonly string[] {
   if (!isDnsName(address)) return [canonicalAddress(address)];
   return report?.lookups.find(({ name }) => name === address)?.addresses ?? [];
+}
+
+function ownerOf(name: string, hosts: readonly HostDnsLookups[]): HostDnsLookups | undefined {
+  return hosts.find((each) => dnsNamesOf([each.nodeAddress]).includes(name));
+}
+
+/** Prefers the address that the other hosts use for the name, because its host may have several. */
+function hostsLine(name: string, hosts: readonly HostDnsLookups[]): string {
+  const own = ownerOf(name, hosts)?.report?.local.filter(isRoutable);
+  const used = hosts
+    .flatMap(({ report }) => resolvedAddresses(name, report))
+    .find((address) => own?.includes(address) ?? isRoutable(address));
+  const address = used ?? (own?.length === 1 ? own[0] : undefined);
+  return address === undefined
+    ? `a line with the address that the other nodes reach: ADDRESS ${name}`
+    : `this line: ${address} ${name}`;
+}
+
+/** Whether other hosts can connect to an IP address, which excludes loopback and link-local addresses. */
+function isRoutable(address: string): boolean {
+  return !isLoopback(address) && !/^(169\.254\.|fe80:)/.test(address);
 }
 
 function nameWrongAdvice({ node, name }: { readonly node: string; readonly name: string }): Remedy {

@@ -10,9 +10,10 @@ import {
   isWildcard,
   urlHost,
 } from '../../store/topology/addresses.js';
+import { dnsNamesOf } from '../../store/topology/node-addresses.js';
 import { servesHttpOnTlsPort } from '../../store/topology/plaintext.js';
 import { supportsSharedClientPort } from '../agents/plan/versions.js';
-import { dnsProblems, resolvedAddresses } from './check-dns.js';
+import { type DnsProblem, dnsProblems, resolvedAddresses } from './check-dns.js';
 import { type PreflightFinding, type PreflightReport, preflightFinding } from './findings.js';
 
 export function checkDns(
@@ -20,12 +21,23 @@ export function checkDns(
   all: readonly PreflightReport[],
 ): PreflightFinding[] {
   if (own === undefined) return [];
-  const problems = dnsProblems(
-    all.map((each) => ({ nodeAddress: each.nodeAddress, report: each.dns?.report })),
-  ).filter(({ node }) => node === nodeAddress.name);
+  const problems = dnsProblemsOn(nodeAddress.name, all);
   return problems.length === 0
     ? [preflightFinding(nodeAddress, 'dns', 'ok', 'every name resolves to its host')]
     : problems.map((problem) => preflightFinding(nodeAddress, 'dns', 'fail', problem.message, problem));
+}
+
+/** The source address is compared with the node's resolved name, so a wrong record would fail both checks. */
+export function hasOwnNameProblem(
+  { nodeAddress }: PreflightReport,
+  all: readonly PreflightReport[],
+): boolean {
+  return dnsProblemsOn(nodeAddress.name, all).some(({ name }) => dnsNamesOf([nodeAddress]).includes(name));
+}
+
+function dnsProblemsOn(node: string, all: readonly PreflightReport[]): DnsProblem[] {
+  const hosts = all.map(({ nodeAddress, dns }) => ({ nodeAddress, report: dns?.report }));
+  return dnsProblems(hosts).filter((problem) => problem.node === node);
 }
 
 export function checkAddress({ nodeAddress, facts }: PreflightReport): PreflightFinding {

@@ -498,3 +498,22 @@ it.each([
     result,
   );
 });
+
+it('a host that maps its own name to 127.0.1.1 has one failure, with the line for /etc/hosts', () => {
+  const reports = good().map((report): PreflightReport => {
+    const own = report.nodeAddress.name;
+    const lookups = nodeAddresses.map(({ name, address }) => ({
+      name: `${name}.test`,
+      addresses: [name === own ? '127.0.1.1' : address],
+    }));
+    const nodeAddress = { ...report.nodeAddress, address: `${own}.test`, peerAddress: `${own}.test` };
+    return { ...report, nodeAddress, dns: { report: { lookups, local: report.facts.addresses } } };
+  });
+  expect(evaluatePreflight(reports, undefined).filter(({ result }) => result === 'fail')).toMatchObject(
+    nodeAddresses.map(({ name, address }) => ({
+      node: name,
+      check: 'dns',
+      next: `on ${name}, remove ${name}.test from the 127.0.1.1 line in /etc/hosts, and add this line: ${address} ${name}.test`,
+    })),
+  );
+});

@@ -20,6 +20,7 @@ import {
   checkPort,
   checkReachability,
   checkSourceAddress,
+  hasOwnNameProblem,
 } from './check-network.js';
 import { checkHostSecurity } from './check-security.js';
 import {
@@ -73,6 +74,6 @@ export function evaluatePreflight(
     // etcd.
     ...(stays.includes(report) ? checkSnapshotSupport(report) : []),
     ...checkReachability(report, reports),
-    checkSourceAddress(report),
+    ...(hasOwnNameProblem(report, reports) ? [] : [checkSourceAddress(report)]),
   ]);
 }

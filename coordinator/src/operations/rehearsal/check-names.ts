@@ -33,6 +33,6 @@ export async function checkNameResolution(
     exit: 'refused',
     what: 'a DNS name in the topology does not resolve correctly',
     where: problems.map(({ node, message }) => `${node}: ${message}`),
-    next: problems[0]!.next,
+    next: [...new Set(problems.map(({ next }) => next))].join('\n'),
   });
 }
