@@ -6,12 +6,16 @@ import { nextStep, type OutputNote } from '../../base/advice/next-step.js';
 import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
+import { sudoUser } from '../../base/sudo.js';
 import type { CommandView } from '../../base/view.js';
 import { desiredNodes } from '../../cluster/record/bootstrapped-record.js';
 import { openCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { loginFile } from '../../store/ca/etcd-login-file.js';
 import { selectEtcdctl } from './select-etcdctl.js';
+
+/** Only the shell that evaluates the output knows whether it is root's, as after `sudo -s`, or the user's own. */
+const keyAccessCheck = `[ -r "$ETCDCTL_KEY" ] || echo "warning: etcdctl will fail, because only root can read $ETCDCTL_KEY; run sudo -s, and repeat the command in that shell" >&2`;
 
 export async function envHandler({ stateDir }: CommandContext): Promise<CommandView> {
   const { state, topology, nodeAddresses } = await openCluster(stateDir);
@@ -32,6 +36,7 @@ export async function envHandler({ stateDir }: CommandContext): Promise<CommandV
   const lines = Object.entries(variables).map(([name, value]) => `export ${name}=${shellQuote(value)}`);
   // etcdctl 3.3 needs this variable to select the v3 API, but 3.6 and later warn about it on every invocation.
   if (found?.version !== undefined && isAtLeast(found.version, '3.6.0')) lines[0] = 'unset ETCDCTL_API';
+  if (sudoUser() !== undefined) lines.push(keyAccessCheck);
   // The shell reads the file, so that the password is never printed.
   if (userFile !== undefined) lines.push(`export ETCDCTL_USER="$(cat ${shellQuote(userFile)})"`);
   lines.push(...(found?.commands ?? []));

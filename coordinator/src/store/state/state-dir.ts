@@ -2,7 +2,6 @@
  * File access for the coordinator's state directory. New directories have mode 0700, files have mode 0600, and every
  * write is atomic and durable. Other modules interpret the contents.
  */
-import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { FileError, type FileLock, LockedError } from '@etcd-agent/platform';
 import * as z from 'zod';
@@ -14,6 +13,13 @@ import { type AuditSpan, auditFile, readAuditFiles, rotateAuditFiles } from './a
 import { DamagedStateFailure } from './damaged-file.js';
 import { leftoverStateFiles } from './leftovers.js';
 import { readStateFile } from './read-state-file.js';
+import {
+  findOtherAccountState,
+  foreignStateFailure,
+  type OtherAccountState,
+  rootStateDir,
+  userStateDir,
+} from './state-owner.js';
 
 const lostStateSteps = [
   'if you have lost the state directory of a running cluster, do not create a new one; on a node: coordinator state import /var/lib/etcd-agent/coordinator.state --recovery-file FILE',
@@ -27,13 +33,13 @@ export class MissingStateFailure extends Failure {
   /** The next steps for a caller that knows that the cluster exists. */
   readonly stepsIfLost: readonly string[] = lostStateSteps;
 
-  constructor(path: string) {
+  constructor(path: string, other?: OtherAccountState) {
     const ifNew = `to create a cluster: ${coordinator()} apply -f cluster.yaml --converge --package FILE\nor select an existing state directory with --state DIR (or COORDINATOR_STATE)`;
     const ifClusterLost = `if every host is lost too: ${coordinator()} rebuild --recovery-file FILE --credentials-file FILE --package FILE`;
     super({
       exit: 'usage',
       what: `there is no coordinator state in ${path}`,
-      next: [ifNew, ...lostStateSteps, ifClusterLost].join('\n'),
+      ...(other ?? { next: [ifNew, ...lostStateSteps, ifClusterLost].join('\n') }),
     });
   }
 }
@@ -47,8 +53,17 @@ const secret = { mode: 0o600 } as const;
 export function stateDirPath(flag: string | undefined, environment: NodeJS.ProcessEnv = process.env): string {
   const named = explicitStateDir(flag, environment);
   if (named !== undefined) return named;
-  if (process.getuid?.() === 0) return '/var/lib/etcd-coordinator';
-  return join(environment.XDG_STATE_HOME ?? join(homedir(), '.local', 'state'), 'etcd-coordinator');
+  if (process.getuid?.() === 0) return rootStateDir;
+  return userStateDir(environment.XDG_STATE_HOME);
+}
+
+function isDefaultStateDir(path: string): boolean {
+  try {
+    return path === stateDirPath('');
+  } catch {
+    // A user without a home directory has no default.
+    return false;
+  }
 }
 
 /** Returns undefined if the default state directory applies. */
@@ -128,12 +143,17 @@ export class StateDir {
       throw new Failure({
         exit: 'failed',
         what: `cannot access ${path} (${status.code})`,
-        next: 'run the command as the owner of the state directory',
+        next: 'run the command as the owner of the state directory; if that is root, use sudo',
       });
     }
     if (status.kind !== 'file') {
-      throw new MissingStateFailure(path);
+      throw new MissingStateFailure(
+        path,
+        isDefaultStateDir(path) ? await findOtherAccountState() : undefined,
+      );
     }
+    const refusal = foreignStateFailure(path, status.uid, process.getuid?.());
+    if (refusal !== undefined) throw refusal;
     return state;
   }
 

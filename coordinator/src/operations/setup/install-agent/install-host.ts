@@ -7,6 +7,7 @@ import { manualInstallAdvice } from '../../../base/advice/refusals.js';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
+import { sudoUser } from '../../../base/sudo.js';
 import { buildHostSshCalls, type HostSshCalls } from './calls.js';
 import type { AgentInstallContext, InstallTarget } from './context.js';
 import { desiredHostStateFor, joinTokenFor } from './desired-state.js';
@@ -271,7 +272,12 @@ async function call(
 ): Promise<string> {
   const result = await runSshCall(what, joinToken, signal);
   if (signal.aborted) throw interrupted();
-  const sshTarget = { node: nodeAddress.name, host, byHand: manualSshCommand(host, settings) };
+  const sshTarget = {
+    node: nodeAddress.name,
+    host,
+    byHand: manualSshCommand(host, settings),
+    sudoUser: sudoUser(),
+  };
   const failure = sshFailure(sshTarget, result);
   if (failure !== undefined) throw failure;
   const output = remoteOutput(result);

@@ -113,3 +113,17 @@ it('a missing ssh client is reported with the package to install and the --manua
   expect(failure?.parts.next).toContain('openssh-client');
   expect(failure?.parts.next).toContain('rerun with --manual');
 });
+
+it("under sudo, the advice says that ssh uses root's files, and its commands use them too", () => {
+  const next = (stderr: string, sudoUser?: string) =>
+    sshFailure({ ...n0, sudoUser }, exitedWith(stderr))?.parts.next;
+  const denied = 'root@10.0.0.1: Permission denied (publickey).\n';
+  const note = "ssh uses root's keys, configuration and known hosts, not those of ann";
+  expect(next(denied, 'ann')).toContain(note);
+  expect(next(denied, 'ann')).toContain('sudo --preserve-env=SSH_AUTH_SOCK');
+  expect(next('Host key verification failed.\n', 'ann')).toMatch(
+    new RegExp(`with sudo ssh -F f .*${note}$`, 's'),
+  );
+  expect(next('REMOTE HOST IDENTIFICATION HAS CHANGED', 'ann')).toContain('sudo ssh-keygen -R');
+  expect(next(denied)).not.toContain('sudo');
+});

@@ -13,12 +13,28 @@ export interface SshTarget {
   readonly node: string;
   readonly host: string;
   readonly byHand: string;
+  /** Set under sudo, where ssh uses root's keys, configuration and known hosts instead of this user's. */
+  readonly sudoUser?: string | undefined;
 }
 
 /** Returns a Failure if the ssh connection failed, or undefined if the remote command ran to completion. */
 export function sshFailure(target: SshTarget, result: ProgramResult): Failure | undefined {
   if (result.kind === 'exited' && result.code !== sshStatus) return undefined;
-  return new Failure({ where: [`${target.node} (${target.host})`], ...partsOf(target, result) });
+  const parts = partsOf(target, result);
+  const next = [parts.next, ...sudoAdvice(target, result)].join('\n');
+  return new Failure({ where: [`${target.node} (${target.host})`], ...parts, next });
+}
+
+function sudoAdvice({ sudoUser }: SshTarget, result: ProgramResult): string[] {
+  const problem = problemOf(result);
+  if (sudoUser === undefined || !['loginRefused', 'hostKeyUnknown', 'hostUnnamed'].includes(problem))
+    return [];
+  const note = `under sudo, ssh uses root's keys, configuration and known hosts, not those of ${sudoUser}`;
+  if (problem !== 'loginRefused') return [note];
+  return [
+    note,
+    `to use the ssh-agent of ${sudoUser}, run the command with sudo --preserve-env=SSH_AUTH_SOCK`,
+  ];
 }
 
 /**
@@ -43,7 +59,9 @@ const errorPatterns = [
 const proxyExitPattern = /^(kex|ssh)_exchange_identification: |^Connection closed by UNKNOWN port/;
 
 function partsOf(target: SshTarget, result: ProgramResult): FailureDetails {
-  const { node, host, byHand } = target;
+  const { node, host, sudoUser } = target;
+  const sudo = sudoUser === undefined ? '' : 'sudo ';
+  const byHand = `${sudo}${target.byHand}`;
   if (result.kind === 'notStarted') {
     return {
       exit: 'failed',
@@ -74,7 +92,7 @@ function partsOf(target: SshTarget, result: ProgramResult): FailureDetails {
         what: `the ssh host key of ${subject} has changed`,
         cause:
           'the host was reinstalled, another host has its address, or the connection is being intercepted',
-        next: `find out why the key changed; if the host was reinstalled: ${removeKeyCommand(host, result.stderr)}, connect once with ${byHand}, then ${rerunToResumeAdvice}`,
+        next: `find out why the key changed; if the host was reinstalled: ${sudo}${removeKeyCommand(host, result.stderr)}, connect once with ${byHand}, then ${rerunToResumeAdvice}`,
       };
     case 'hostKeyUnknown':
       return {
