@@ -127,3 +127,12 @@ it("under sudo, the advice says that ssh uses root's files, and its commands use
   expect(next('REMOTE HOST IDENTIFICATION HAS CHANGED', 'ann')).toContain('sudo ssh-keygen -R');
   expect(next(denied)).not.toContain('sudo');
 });
+
+it('a login that is closed without an error, as with /run/nologin, names that file', () => {
+  expect(sshFailure(n0, exitedWith(''))?.parts).toMatchObject({
+    exit: 'unreachable',
+    cause: expect.stringContaining('/run/nologin'),
+    next: expect.stringContaining('connect manually: ssh -F f 10.0.0.1'),
+  });
+  expect(sshFailure(n0, { ...exitedWith(''), stdout: 'started' })?.parts.cause).not.toContain('nologin');
+});

@@ -84,6 +84,15 @@ function partsOf(target: SshTarget, result: ProgramResult): FailureDetails {
   const hasProxyFailed = errors.length > 0 && errors.length < lines.length;
   const isJumpHost = hasProxyFailed && !result.stderr.includes('forwarding failed');
   const subject = isJumpHost ? `the jump host for ${node}` : node;
+  // sshd sends the text of /run/nologin as a banner, which our log level omits.
+  if (result.kind === 'exited' && result.stdout === '' && cause === '')
+    return {
+      exit: 'unreachable',
+      what: `the ssh connection to ${node} was lost`,
+      cause:
+        'either the connection dropped, or the host is booting or shutting down, when /run/nologin blocks every user except root',
+      next: `to see the host's message, connect manually: ${byHand}; then ${rerunToResumeAdvice}`,
+    };
   const problem = problemOf(result);
   switch (problem) {
     case 'hostKeyChanged':
