@@ -1,7 +1,7 @@
 /** Downloads one file with the S3 client's transport, following redirects. Load this module on demand. */
-import { readFile } from 'node:fs/promises';
 import { rootCertificates } from 'node:tls';
 import { type HttpResponse, HttpRouteAgent, OffsiteError, sendHttpRequest } from '@etcd-agent/offsite';
+import { localDisk } from '../../base/local-disk.js';
 import { proxyRoute } from './https-proxy.js';
 
 /** `requestMs` applies to each 8 MiB, so a download fails below about 28 KB/s. */
@@ -9,8 +9,15 @@ export const downloadTimeouts = { connectMs: 10_000, idleMs: 15_000, requestMs: 
 const redirectsMax = 5;
 const redirectStatuses = [301, 302, 303, 307, 308];
 
-/** The system's CAs on Debian and on Enterprise Linux. A company adds the CA of its mirror or proxy there. */
-const systemCaFiles = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt'];
+/**
+ * The system's CAs on Debian and on Enterprise Linux, whose version 10 has only the last file. A company adds the CA of
+ * its mirror or proxy there.
+ */
+const systemCaFiles = [
+  '/etc/ssl/certs/ca-certificates.crt',
+  '/etc/pki/tls/certs/ca-bundle.crt',
+  '/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem',
+];
 
 /**
  * Yields the file's contents, or throws OffsiteError. Errors name only the host of a redirect, because the rest of its URL
@@ -34,7 +41,8 @@ export async function* download(
       url = redirectTarget(url, response);
     } catch (error) {
       if (!(error instanceof OffsiteError) || url.host === first.host) throw error;
-      throw new OffsiteError(error.kind, `after a redirect to ${url.host}, ${error.message}`, '');
+      const message = `after a redirect to ${url.host}, ${error.message}`;
+      throw new OffsiteError(error.kind, message, '', error.retryable, error.proxyStatus);
     } finally {
       finished.abort();
       agent.destroy();
@@ -82,6 +90,6 @@ async function* receive(
 /** Node.js 20 has no function that returns the system's CAs or those in `NODE_EXTRA_CA_CERTS`. */
 async function trustedCas(): Promise<string> {
   const files = [process.env.NODE_EXTRA_CA_CERTS, process.env.SSL_CERT_FILE, ...systemCaFiles];
-  const texts = files.flatMap((file) => (file ? [readFile(file, 'utf8').catch(() => '')] : []));
+  const texts = files.flatMap((file) => (file ? [localDisk.files.readText(file).catch(() => '')] : []));
   return [...rootCertificates, ...(await Promise.all(texts))].join('\n');
 }

@@ -4,6 +4,7 @@ import { connect } from 'node:net';
 import { pipeline } from 'node:stream';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { Failure } from '../../base/failure.js';
+import { localDisk } from '../../base/local-disk.js';
 import { readReleaseDigest } from '../../store/state/release-digests.js';
 import { readStateFiles } from '../../store/state/state-files.js';
 import { certifiedCluster } from '../../testing/certified-cluster.js';
@@ -162,4 +163,44 @@ it('HTTPS_PROXY is used with its login, unless NO_PROXY lists the server', async
   await fetch({ mirror: `${server.mirror}/2` });
   expect(server.requests).toHaveLength(4);
   expect(logins).toEqual(['ops:p@ss', 'ops:p@ss']);
+});
+
+it.each([
+  [403, 'the proxy blocks or cannot reach the server: allow 127.0.0.1:'],
+  [407, "set the proxy's login in HTTPS_PROXY"],
+])("a proxy's HTTP %d has its own remedy, also after a redirect", async (status, remedy) => {
+  const { server, archive, failure } = await setUp();
+  const proxy = createServer().on('connect', (_, client) => client.end(`HTTP/1.1 ${status} No\r\n\r\n`));
+  vi.stubEnv('HTTPS_PROXY', `http://127.0.0.1:${await listenOnLoopback(proxy)}`);
+  expect(await failure()).toContain(`"next":"${remedy}`);
+  const port = await listenOnLoopback(createServer(redirect(`${server.origin}/asset`)));
+  expect(await failure({ mirror: `http://127.0.0.1:${port}`, sha256: archive.sha256 })).toContain(
+    `"next":"${remedy}`,
+  );
+});
+
+it.each([404, 403])(
+  'HTTP %d for SHA256SUMS leads to etcd.install.sha256, which avoids that file',
+  async (status) => {
+    const { server, archive, fetch, failure } = await setUp();
+    server.files.SHA256SUMS = (_, response) => response.writeHead(status).end();
+    expect(await failure()).toContain('no SHA256SUMS, set etcd.install.sha256');
+    expect(await fetch({ sha256: archive.sha256 })).toMatchObject({ sha256: archive.sha256 });
+    server.files[archive.name] = server.files.SHA256SUMS;
+    expect(await failure({ mirror: `${server.mirror}/2`, sha256: archive.sha256 })).not.toContain(
+      'SHA256SUMS',
+    );
+  },
+);
+
+it.each([
+  '/etc/ssl/certs/ca-certificates.crt',
+  '/etc/pki/tls/certs/ca-bundle.crt',
+  '/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem',
+])("a mirror's CA is trusted if it is only in %s", async (path) => {
+  const { archive, fetch } = await setUp();
+  const ca = readFileSync(process.env.SSL_CERT_FILE!, 'utf8');
+  vi.stubEnv('SSL_CERT_FILE', '');
+  vi.spyOn(localDisk.files, 'readText').mockImplementation(async (file) => (file === path ? ca : ''));
+  expect(await fetch()).toMatchObject({ sha256: archive.sha256 });
 });

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { checkVersionSupport, parseEtcdVersion } from '@etcd-agent/etcd';
-import { isOffsiteError, type OffsiteErrorKind } from '@etcd-agent/offsite/formats';
+import { isOffsiteError, type OffsiteError, type OffsiteErrorKind } from '@etcd-agent/offsite/formats';
 import { sha256OfFile } from '@etcd-agent/platform';
 import { rerunAdvice } from '../../base/advice/retry.js';
 import { Failure, type FailureDetails } from '../../base/failure.js';
@@ -179,10 +179,24 @@ function downloadFailure(archive: Archive, url: URL, error: unknown): unknown {
     exit: 'failed',
     what: `${what}: ${error.message}`,
     where: [url.href],
-    next:
-      downloadAdvice[error.kind] ??
-      `${rerunAdvice}; if this host cannot reach the server, set HTTPS_PROXY or etcd.install.mirror`,
+    next: nextAfterDownloadError(url, error),
   });
+}
+
+function nextAfterDownloadError(url: URL, { kind, proxyStatus }: OffsiteError): string {
+  if (proxyStatus === 407)
+    return "set the proxy's login in HTTPS_PROXY, as in http://USER:PASSWORD@HOST:PORT";
+  if (proxyStatus !== undefined)
+    return `the proxy blocks or cannot reach the server: allow ${url.host} and the hosts that it redirects to in the proxy, or set etcd.install.mirror`;
+  const advice =
+    downloadAdvice[kind] ??
+    `${rerunAdvice}; if this host cannot reach the server, set HTTPS_PROXY or etcd.install.mirror`;
+  // A mirror in an S3 bucket responds with 403 instead of 404.
+  const mayLackChecksums =
+    url.pathname.endsWith(`/${checksumsFileName}`) && ['notFound', 'serverError'].includes(kind);
+  return mayLackChecksums
+    ? `${advice}\nif the server has the archive but no ${checksumsFileName}, set etcd.install.sha256`
+    : advice;
 }
 
 function releaseFailure({ name, expected }: Archive, details: FailureDetails): Failure {

@@ -36,6 +36,8 @@ export class OffsiteError extends Error {
     readonly likelyCause: string,
     /** Whether the same request might succeed a few seconds later. */
     readonly retryable: boolean = transientKinds.includes(kind),
+    /** The HTTP status with which a proxy refused the connection. */
+    readonly proxyStatus?: number,
   ) {
     super(message);
   }

@@ -95,6 +95,7 @@ async function tunnel(route: HttpRoute, proxy: string, signal: AbortSignal): Pro
       ? 'The proxy requires a valid login. Set "proxy_auth = USER:PASSWORD" in the credentials file.'
       : `The proxy cannot reach ${target}, or does not allow CONNECT requests to it.`,
     statusCode >= 500,
+    statusCode,
   );
 }
 
