@@ -12,6 +12,26 @@ export interface Progress {
   phase<T>(title: string, run: (report: PhaseReporter) => Promise<T>): Promise<T>;
 }
 
+/** Runs a phase that returns a result for each host. Shows it as failed if any host has failed, but still returns them all. */
+export async function phaseWithResults<Result>(
+  progress: Progress,
+  title: string,
+  hasFailed: (result: Result) => boolean,
+  run: (report: PhaseReporter) => Promise<Result[]>,
+): Promise<Result[]> {
+  let results: Result[] | undefined;
+  try {
+    return await progress.phase(title, async (report) => {
+      results = await run(report);
+      if (results.some(hasFailed)) throw new Error(`${title} failed`);
+      return results;
+    });
+  } catch (error) {
+    if (results === undefined) throw error;
+    return results;
+  }
+}
+
 /** Rounds progress down to multiples of `step` percent, and reports each one once, starting at 0%. */
 export function throttleByPercent(
   step: number,

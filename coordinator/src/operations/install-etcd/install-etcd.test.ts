@@ -52,3 +52,19 @@ it('refuses an altered, missing or incompatible file while planning', async () =
   nodes[2].handlers['install.look'] = () => ({ ...emptyHost, architecture: 'arm64' });
   await expect(outline(change())).rejects.toThrow('cannot run on n2');
 });
+
+it('the phase is shown as done only for hosts on which etcd was installed', async () => {
+  const { run, change, context, nodes } = await setUp();
+  const done: string[] = [];
+  vi.spyOn(context.progress, 'phase').mockImplementation(async (title, act) => {
+    const result = await act({ note: () => {} });
+    if (title.startsWith('Install')) done.push(title);
+    return result;
+  });
+  nodes[0].handlers['install.look'] = () => ({ ...emptyHost, held: 'etcd is running' });
+  nodes[2].handlers['install.file'] = () => Promise.reject(new Error('no space left'));
+  expect((await run(change())).outcomes).toMatchObject([{ kind: 'installed' }, { kind: 'failed' }]);
+  await run(change({ nodes: ['n0'] }));
+  await run(change({ nodes: ['n0', 'n1'] }));
+  expect(done).toEqual(['Install etcd on n1']);
+});

@@ -6,6 +6,7 @@ import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
+import { phaseWithResults } from '../../base/progress.js';
 import { type AgentConnections, combineNodeFailures, connectToNodes } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { readJoinToken } from '../../cluster/link/join-tokens.js';
@@ -161,10 +162,17 @@ async function execute(
       if (links.length === 0) throw combineNodeFailures([...connections.failures, ...enrolled.failures]);
       const decisions = [...observed.decisions, ...(await decideEtcdInstalls(state, enrolled.links, source))];
       const sha256 = await provideEtcdFile(progress, state, source, linksNeedingEtcd(links, decisions));
-      const outcomes = await progress.phase(
-        `Install etcd on ${decisions.map(({ node }) => node).join(', ')}`,
-        (report) => installEtcdOnNodes(state, links, sha256, decisions, report),
-      );
+      // A node that is refused or skipped must not appear in a phase that is shown as done.
+      const nodes = decisions.filter(needsEtcdInstall).map(({ node }) => node);
+      const outcomes =
+        nodes.length === 0
+          ? []
+          : await phaseWithResults(
+              progress,
+              `Install etcd on ${nodes.join(', ')}`,
+              ({ kind }: EtcdInstallOutcome) => kind === 'failed',
+              (report) => installEtcdOnNodes(state, links, sha256, decisions, report),
+            );
       return {
         decisions,
         outcomes: [...outcomes, ...unreachableOutcomes(connections), ...unreachableOutcomes(enrolled)],

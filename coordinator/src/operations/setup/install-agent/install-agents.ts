@@ -5,7 +5,7 @@ import type { CommandContext } from '../../../base/context.js';
 import type { Failure } from '../../../base/failure.js';
 import { mapInParallel } from '../../../base/in-parallel.js';
 import { showNotice } from '../../../base/notices.js';
-import type { PhaseReporter, Progress } from '../../../base/progress.js';
+import { phaseWithResults } from '../../../base/progress.js';
 import {
   type Cluster,
   clusterLinkCredentials,
@@ -72,7 +72,7 @@ export function installAgentsChange(
       resume,
     }),
     execute: (hosts, context, operation) =>
-      installPhase(progress, `Install etcd-agent on ${hostCount}`, ({ note }) => {
+      phaseWithResults(progress, `Install etcd-agent on ${hostCount}`, hasFailed, ({ note }) => {
         let finished = 0;
         const report: AgentInstallContext['report'] = ({ name }, activity) =>
           note(`${name}: ${activity} (${finished} of ${hosts.length} done)`);
@@ -100,26 +100,9 @@ export function installAgentsChange(
   };
 }
 
-const stepOf = ({ nodeAddress }: InstallTarget) => `install on ${nodeAddress.name}`;
+const hasFailed = ({ outcome }: AgentInstallResult): boolean => outcome.failure !== undefined;
 
-/** Shows the phase as failed if any host has failed, but still returns every host's result. */
-async function installPhase(
-  progress: Progress,
-  title: string,
-  install: (report: PhaseReporter) => Promise<AgentInstallResult[]>,
-): Promise<AgentInstallResult[]> {
-  let results: AgentInstallResult[] | undefined;
-  try {
-    return await progress.phase(title, async (report) => {
-      results = await install(report);
-      for (const { outcome } of results) if (outcome.failure !== undefined) throw outcome.failure;
-      return results;
-    });
-  } catch (error) {
-    if (results === undefined) throw error;
-    return results;
-  }
-}
+const stepOf = ({ nodeAddress }: InstallTarget) => `install on ${nodeAddress.name}`;
 
 /**
  * Installs the agent on one host and records the step in the audit log. Failures are thrown inside the step so that
