@@ -73,3 +73,26 @@ test('a problem that needs an operator is logged as a warning, once', async ({ o
     [{ problem: 'dataMissing' }, 'why'],
   ]);
 });
+
+test.each([
+  ['with a member spec', { generation: 1 }, 'checking the state of etcd'],
+  ['without a member spec', undefined, 'waiting for a coordinator to start or resume the bootstrap'],
+])('an agent %s asks for a bootstrap only if it needs one', async (_, spec, expected) => {
+  const host = {
+    store: {
+      retirement: async () => undefined,
+      spec: async () => spec,
+      dataDirRecord: async () => undefined,
+    },
+    paths: {},
+    clock: systemClock,
+    files: { writeAtomic: async () => {} },
+    log: silentLogger,
+  } as unknown as AgentHost;
+  const loops = { healer: { lastAssessment: () => undefined }, waiting: () => [] };
+  const report = new ActivityReport(host, loops, () => ({ cluster: 'prod', node: 'etcd2' }));
+  expect(report.statusLine()).toBe('etcd2 of prod: checking the state of etcd');
+  report.start();
+  await report.close();
+  expect(report.statusLine()).toBe(`etcd2 of prod: ${expected}`);
+});

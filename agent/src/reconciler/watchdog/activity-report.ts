@@ -66,6 +66,7 @@ export class ActivityReport {
   private certificates: NodeObservation['certificates'] = [];
   private certificatesAtMs = Number.NEGATIVE_INFINITY;
   private isSpecLost = false;
+  private isSpecAbsent = false;
   private retirement: StatusLineFacts['retirement'];
   private written = '';
   private warned: readonly string[] = [];
@@ -98,6 +99,7 @@ export class ActivityReport {
       expired: this.expired(),
       retirement: this.retirement,
       isSpecLost: this.isSpecLost && assessment === undefined,
+      isSpecAbsent: this.isSpecAbsent,
     });
   }
 
@@ -121,6 +123,7 @@ export class ActivityReport {
     }
     this.retirement = await host.store.retirement();
     this.isSpecLost = !isConfigured && (await hasLostSpec(host));
+    this.isSpecAbsent = !isConfigured && (await host.store.spec()) === undefined;
     const activity = this.activity();
     this.warnAboutProblems(activity);
     const text = JSON.stringify(activity);

@@ -22,7 +22,7 @@ const healthy: StatusLineInputs = {
   },
   plan: { decision: undefined, waiting: [] },
 };
-const idle = { waiting: [], expired: [], isSpecLost: false };
+const idle = { waiting: [], expired: [], isSpecLost: false, isSpecAbsent: true };
 const line = (change: Partial<StatusLineInputs['observed']>, plan: Partial<StatusLineInputs['plan']> = {}) =>
   statusLine({
     identity,

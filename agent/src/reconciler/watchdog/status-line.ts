@@ -20,6 +20,8 @@ export interface StatusLineFacts {
   /** The names of the expired certificates that this node uses. */
   readonly expired: readonly string[];
   readonly isSpecLost: boolean;
+  /** True only once the agent has checked that no member spec is stored. */
+  readonly isSpecAbsent: boolean;
   readonly retirement?: Pick<Retirement, 'at' | 'by'> | undefined;
 }
 
@@ -33,7 +35,7 @@ export interface StatusLineInputs {
 }
 
 export function statusLine(facts: StatusLineFacts): string {
-  const { identity, assessment, waiting, expired, isSpecLost, retirement } = facts;
+  const { identity, assessment, waiting, expired, isSpecLost, isSpecAbsent, retirement } = facts;
   if (identity === undefined)
     return 'not enrolled yet: waiting for a join token and a connection from the coordinator';
   const nodeLabel = `${identity.node} of ${identity.cluster}`;
@@ -41,7 +43,9 @@ export function statusLine(facts: StatusLineFacts): string {
     return `${nodeLabel}: retired: ${retirementText(retirement)}; ${addAgainAdvice}`;
   if (isSpecLost) return `${nodeLabel}: ${lostSpecText}; run coordinator apply -f FILE`;
   if (assessment === undefined)
-    return `${nodeLabel}: waiting for a coordinator to start or resume the bootstrap`;
+    return isSpecAbsent
+      ? `${nodeLabel}: waiting for a coordinator to start or resume the bootstrap`
+      : `${nodeLabel}: checking the state of etcd`;
   const reasons = [...assessment.plan.waiting, ...waiting].map(({ rule, reason }) => `${rule}: ${reason}`);
   const waits = reasons.length === 0 ? '' : `; waiting on ${reasons.join('; ')}`;
   // Open connections outlive their certificates, so the agent's own requests may still succeed.
