@@ -1,13 +1,18 @@
 /** A reverted member and a lagging one form a quorum that lacks acknowledged writes. The tests run in order. */
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
+import { parseSegmentName } from '@etcd-agent/etcd';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { lastWalIndex, walDir } from '../hosts/lab/data-dir.js';
 import { expectExit, rotatingEtcdVersion, type TestCluster } from '../support/index.js';
 import type { TestNode } from '../support/test-node.js';
 import { waitFor } from '../support/wait.js';
 import { needs } from '../tools/needs.js';
-import { valuesWithPrefix, waitForTestReplays } from '../worlds/history/archived-cluster.js';
+import {
+  archiveSegmentPaths,
+  valuesWithPrefix,
+  waitForTestReplays,
+} from '../worlds/history/archived-cluster.js';
 import { type BucketWorld, bucketWorld } from '../worlds/history/bucket-world.js';
 import { eventLines, latestEventSequence, listQuarantinedDirs } from '../worlds/loopback/agent-record.js';
 import { backUpHost, powerOff, restoreHost } from '../worlds/loopback/faults.js';
@@ -82,6 +87,13 @@ async function waitForWitness(): Promise<void> {
   await waitFor('the recorded positions', hasRecorded, waitMs);
 }
 
+/** Another host may upload a revision before this one has archived it. Its archive would then have no fork. */
+async function waitForArchive(node: TestNode, revision: number): Promise<void> {
+  const isArchived = () =>
+    archiveSegmentPaths(node).some((path) => parseSegmentName(basename(path), '.log')!.revision >= revision);
+  await waitFor(`revision ${revision} in the archive of ${node.name}`, isArchived, waitMs);
+}
+
 describe.runIf(needs('s3'))(`etcd ${version}`, () => {
   beforeAll(async () => {
     world = await bucketWorld({ version });
@@ -96,7 +108,7 @@ describe.runIf(needs('s3'))(`etcd ${version}`, () => {
     await powerOff(reverted);
     backUpHost(reverted);
     await boot(reverted, 'impatient');
-    await world.waitForUpload(await write('lost', lostWrites));
+    await waitForArchive(current, await world.waitForUpload(await write('lost', lostWrites)));
     await waitForWitness();
     await Promise.all([current, reverted].map(powerOff));
     return () => world.close();
