@@ -32,6 +32,8 @@ import { type AgentListener, type AuthenticatedCaller, openListener } from './rp
 import { queryMembership, reportClone } from './rpc/peer-links.js';
 import { version } from './version.js';
 
+const lastResponseMs = 200;
+
 export interface Agent {
   readonly port: number;
   readonly listener: AgentListener;
@@ -39,6 +41,8 @@ export interface Agent {
   statusLine(): string;
   /** Returns the latest heartbeat from each of the agent's background loops. */
   heartbeats(): readonly LoopHeartbeat[];
+  /** Resolves if the cluster is destroyed. Every component still remembers it, so the process must exit. */
+  readonly unenrolled: Promise<void>;
   /** Stops the agent's listener and background loops. etcd keeps running. */
   close(): Promise<void>;
 }
@@ -47,11 +51,12 @@ export interface Agent {
 interface RunningAgent {
   readonly parts: Omit<
     RpcCallContext,
-    'self' | 'identity' | 'caller' | 'preflight' | 'onSpec' | 'onRenewed' | 'onFirstStart'
+    'self' | 'identity' | 'caller' | 'preflight' | 'onSpec' | 'onRenewed' | 'onFirstStart' | 'onUnenrolled'
   >;
   readonly startedAt: Date;
   readonly listener: AgentListener;
   readonly node: { identity: StoredIdentity | undefined };
+  readonly onUnenrolled: () => void;
 }
 
 export async function startAgent(
@@ -98,11 +103,16 @@ export async function startAgent(
     onAssessment: (assessment) => drains.follow(assessment),
   });
   const core = { host, configSources, reconciler, adoption, installer, snapshotDirectory, outages, drains };
+  let onUnenrolled = () => {};
+  const unenrolled = new Promise<void>((resolve) => {
+    onUnenrolled = resolve;
+  });
   const agent: RunningAgent = {
     parts: { ...core, ...backups.parts, ...reports.parts },
     startedAt,
     listener,
     node,
+    onUnenrolled,
   };
   if (spec !== undefined) trustPeersOf(agent, spec);
   reconciler.onRetired = () => forgetCluster(agent);
@@ -113,6 +123,7 @@ export async function startAgent(
     listener,
     statusLine: reports.statusLine,
     heartbeats: () => reconciler.heartbeats(),
+    unenrolled,
     async close() {
       adoption.close();
       await listener.close();
@@ -175,6 +186,11 @@ function serveCaller(agent: RunningAgent, caller: AuthenticatedCaller): void {
     // Suspend the healing loop during bootstrap. It resumes when the coordinator disconnects or after 10 seconds,
     // whichever comes first.
     onFirstStart: () => caller.channel.onClose(reconciler.healer.suspendPolling()),
+    onUnenrolled: () => {
+      // No later request may act under the previous identity. The delay lets the response reach the coordinator.
+      node.identity = undefined;
+      setTimeout(agent.onUnenrolled, lastResponseMs);
+    },
   };
   const log = host.log.child({ caller: `${caller.role} ${caller.name}`, from: caller.channel.remoteAddress });
   log.debug('RPC connection opened');

@@ -14,6 +14,7 @@ export type { AgentHost, AgentSpecEntry, PeerLinks, RandomSource, SystemInfo } f
 export { agentPaths, configSchema } from './host/config.js';
 export { HealStore } from './host/state/heal-store.js';
 export { AgentStore, type StoredIdentity } from './host/state/store.js';
+export { beginUnenrolment, finishUnenrolment } from './host/state/unenrol.js';
 export { startEtcd } from './member/service/start-etcd.js';
 export { type Reconciler, startReconciler } from './reconciler/reconciler.js';
 export type { RpcCallContext } from './rpc/call-context.js';

@@ -42,6 +42,7 @@ import { lockAgent } from './host/state/agent-lock.js';
 import { HealStore } from './host/state/heal-store.js';
 import { ensureReservedSpace } from './host/state/reserved-space.js';
 import { AgentStore } from './host/state/store.js';
+import { finishUnenrolment } from './host/state/unenrol.js';
 import { installedVersionReader } from './member/binary/etcd-binary.js';
 import { scanLargestPrefixes } from './member/data/largest-prefixes.js';
 import { linuxDatabaseFile } from './member/data/replace-database.js';
@@ -68,6 +69,7 @@ export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
   const store = new AgentStore(linuxFiles, paths);
   await store.prepare();
   const { lock, spent } = await lockAgent(paths);
+  if (await finishUnenrolment({ files: linuxFiles, paths })) await store.prepare();
   const log = await createLogger({ name: 'etcd-agent', level: config.logLevel });
   if (spent || !(await ensureReservedSpace(linuxFiles, paths.reserve)))
     log.warn(

@@ -90,7 +90,7 @@ coordinator apply -f cluster.yaml --converge --package etcd-agent_*.deb --recove
     await destroy(lost, operator);
     await prepareOperatorHost(lab, operator);
     writeFileSync(operator.path('/root/recovery.txt'), recoveryFile);
-    const [install, importState, ...replace] = commands.map((line) => line.replace('etcd0', lost.name));
+    const [install, importState, ...replace] = commands;
     await replayShellBlock(operator, install!);
     const imported = await replayShellBlock(operator, importState!, 5);
     for (const line of replace) expect(imported).toContain(line.split('   #')[0]!.trim());
@@ -112,8 +112,8 @@ coordinator apply -f cluster.yaml --converge --package etcd-agent_*.deb --recove
     }
   }
 
-  test('five commands on a surviving node restore three members, and a revoked client stays rejected', async () => {
-    expect(commands).toHaveLength(5);
+  test('four commands on a surviving node restore three members, and a revoked client stays rejected', async () => {
+    expect(commands).toHaveLength(4);
     await deployClients(etcd0);
     await loseAndReplace(etcd0, etcd1);
   });

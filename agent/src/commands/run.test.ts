@@ -32,7 +32,9 @@ function setUp() {
     services: { close },
     lock: { release },
   } as never);
-  const start = vi.spyOn(agents, 'startAgent').mockResolvedValue({ close } as never);
+  const start = vi
+    .spyOn(agents, 'startAgent')
+    .mockResolvedValue({ close, unenrolled: new Promise(() => {}) } as never);
   const deliver = (signal: string) => once.mock.calls.find(([name]) => name === signal)![1]();
   return { state, start, deliver };
 }

@@ -1,4 +1,4 @@
-/** `etcd-agent run` runs the daemon until it receives SIGTERM or SIGINT. */
+/** `etcd-agent run` runs the daemon until it receives SIGTERM or SIGINT, or its cluster is destroyed. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { preloadEtcd3 } from '@etcd-agent/etcd';
 import {
@@ -16,6 +16,7 @@ import { type Agent, startAgent } from '../agent.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { ConfigError, type ConfigSources, readDaemonConfig } from '../host/config.js';
 import { agentUnitName } from '../host/own-failures.js';
+import { finishUnenrolment } from '../host/state/unenrol.js';
 import { openLinuxHost } from '../linux-host.js';
 import { type SystemdNotifier, startNotifier } from '../reconciler/watchdog/notify-systemd.js';
 import { version } from '../version.js';
@@ -68,14 +69,17 @@ export async function runAgent(sources: ConfigSources): Promise<string> {
   );
   prepareForRehearsal(host).catch((error: unknown) => log.debug({ err: error }, 'cannot preload etcd3'));
   const notifier = notifyServiceManager(agent, log);
-  const signal = await new Promise<string>((resolve) => {
+  const signal = await new Promise<string | undefined>((resolve) => {
     for (const name of ['SIGTERM', 'SIGINT'] as const) process.once(name, () => resolve(name));
+    void agent.unenrolled.then(() => resolve(undefined));
   });
-  log.info({ signal }, 'stopping; etcd keeps running');
+  if (signal === undefined) log.info('exiting, to start again without an identity');
+  else log.info({ signal }, 'stopping; etcd keeps running');
   await Promise.all([notifier?.stop(), agent.close()]);
+  if (signal === undefined) await finishUnenrolment(host);
   // On a full or read-only disk, the lock is released only by the exit.
   await host.lock.release().catch(ignoreErrors(FileError));
-  return signal;
+  return signal ?? 'SIGTERM';
 }
 
 /** Node's shutdown waits for its file threads. A signal ends the process even if one of them is in a hung mount. */

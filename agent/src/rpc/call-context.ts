@@ -69,6 +69,8 @@ export interface RpcCallContext {
   readonly onRenewed: (identity: StoredIdentity) => void;
   /** Called when the coordinator bootstraps a member that has no data yet. */
   readonly onFirstStart: () => void;
+  /** Called once the agent has given up its identity. The agent then exits, and starts again without one. */
+  readonly onUnenrolled: () => void;
 }
 
 /** Returns a signal that is aborted when the caller disconnects. */

@@ -34,6 +34,7 @@ import { prepareReturn } from '../reconciler/retirement/retire.js';
 import { beginSettingsTrial } from '../reconciler/rollback/begin-trial.js';
 import { unlessStalled } from '../report/stalled-disk/unless-stalled.js';
 import type { RpcCallContext } from './call-context.js';
+import { checkDestroy, destroyNode } from './destroy-node.js';
 import { adoptHandlers } from './handlers/adopt-handlers.js';
 import { certificateHandlers } from './handlers/certificate-handlers.js';
 import { drainHandlers } from './handlers/drain-handlers.js';
@@ -84,6 +85,15 @@ const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
   async 'node.retire'({ generation }, { reconciler }) {
     await reconciler.retire('the coordinator', generation);
     return {};
+  },
+
+  async 'node.destroy'({ mark, dryRun }, { host, identity, reconciler, keyHistory, onUnenrolled }) {
+    await checkDestroy(host, identity);
+    if (dryRun) return { moved: null };
+    const moved = await destroyNode({ host, reconciler, archiver: keyHistory.archiver }, mark);
+    host.log.warn(moved, 'the cluster was destroyed; its files were moved aside');
+    onUnenrolled();
+    return { moved };
   },
 
   'preflight.begin': (params, context) =>

@@ -46,6 +46,6 @@ export function foreignOwnerProblem(destination: S3Destination, cluster: string)
   return {
     kind: 'foreignOwner',
     message: `another cluster named ${cluster} already stores its backups under this prefix`,
-    likelyCause: `Set a different snapshots.s3.prefix. If this cluster replaces the other one, delete the object ${ownerKey(destination, cluster)} in the bucket ${destination.bucket}.`,
+    likelyCause: `Set a different snapshots.s3.prefix. If this cluster replaces the other one and may prune its backups, delete the object ${ownerKey(destination, cluster)} in the bucket ${destination.bucket}.`,
   };
 }

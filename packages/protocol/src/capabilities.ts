@@ -68,6 +68,8 @@ export const capabilityLevels = {
   /** `peer.lastQuorum`. */
   lastQuorum: 14,
 
+  /** `node.destroy`. */
+  destroy: 15,
   /** `peer.drain` and the other methods of `etcd-agent drain`. */
   drain: 15,
   /** `peer.witness`. */

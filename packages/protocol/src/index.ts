@@ -68,7 +68,12 @@ export {
   type WriteRanking,
   writeLoadSchema,
 } from './methods/load-methods.js';
-export { logBytesMax } from './methods/node-methods.js';
+export {
+  type DestroyedNode,
+  destroyedNodeSchema,
+  destroyMarkSchema,
+  logBytesMax,
+} from './methods/node-methods.js';
 export { type StateVersion, stateCopyBytesMax, stateVersionSchema } from './methods/state-copy-methods.js';
 export {
   type AgentMethods,

@@ -19,6 +19,7 @@ describe("the agent's RPC methods", () => {
       'peer.whoami': 'coordinator peer',
       'node.observe': 'coordinator',
       'node.dependents': 'coordinator',
+      'node.destroy': 'coordinator',
       'node.retire': 'coordinator',
       'preflight.begin': 'coordinator',
       'preflight.probe': 'coordinator',

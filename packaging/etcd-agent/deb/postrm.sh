@@ -11,7 +11,7 @@ remove_state() (
     done
     rm -f -- agent.lock* .agent.lock.* .*.etcd-agent-tmp boot-permit checked-snapshot.tmp etcd.log etcd.log.1 \
         coordinator.state coordinator-state.json \
-        events.jsonl events.jsonl.1 join-token package-manager.log reserve served-version unchecked-alarm
+        events.jsonl events.jsonl.1 join-token package-manager.log reserve served-version unchecked-alarm unenrolling
     rm -rf --one-file-system -- adoption adoption-2*Z certificates etcd-rehearsal-* keys rewritten timeline
     # Snapshots may be the only remaining copy of the cluster's data.
     find .etcd-agent-work/ -name '*.snapshot.db' 2>/dev/null | grep -q . || rm -rf --one-file-system -- .etcd-agent-work

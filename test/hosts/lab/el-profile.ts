@@ -73,7 +73,7 @@ ExecStart=mount -o bind,noexec,nosuid,nodev /var/tmp /var/tmp
   host.write('/etc/systemd/system/local-fs.target.d/noexec.conf', '[Unit]\nRequires=lab-noexec.service\n');
 }
 
-function addSudoUser(host: LabHost): void {
+export function addSudoUser(host: LabHost): void {
   const useradd = ['useradd', '--create-home', '--shell', '/bin/bash', sudoUser];
   execFileSync('chroot', [host.path('/'), ...useradd], { env: cleanEnvironment, stdio: 'pipe' });
   host.write(`/etc/sudoers.d/${sudoUser}`, `${sudoUser} ALL=(ALL) NOPASSWD: ALL\n`);

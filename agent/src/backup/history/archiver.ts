@@ -96,11 +96,12 @@ export class Archiver {
   }
 
   /** Lets `change` delete or rename segments. The next worker lists them again. */
-  whileStopped(change: () => Promise<void>): Promise<void> {
+  whileStopped<T>(change: () => Promise<T>): Promise<T> {
     return this.rounds.run(async () => {
       this.stopWorker();
-      await change();
+      const result = await change();
       this.loop.wake();
+      return result;
     });
   }
 

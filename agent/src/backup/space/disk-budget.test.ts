@@ -30,7 +30,7 @@ async function setUp(changes: object = {}) {
   };
   const snapshots = new Snapshots(node.host);
   const store = await snapshots.store();
-  const archiver = { storedBytes: () => 0, whileStopped: (change: () => Promise<void>) => change() };
+  const archiver = { storedBytes: () => 0, whileStopped: <T>(change: () => Promise<T>) => change() };
   const healer = { lastAssessment: () => ({ spec: node.spec, observed }), events: { record() {} } };
   const budget = new DiskBudget(node.host, healer as never, snapshots, archiver);
   const enforce = async (moment: 'idle' | 'beforeSnapshot' | 'afterSnapshot' = 'afterSnapshot') => {

@@ -45,10 +45,16 @@ export function diagnoseHost(host: HostState): { verdict: Verdict; diagnosis: Pr
     ...agentProblems(host),
     ...unreadableCertificates(host),
     ...certificateProblems(host),
-    // A retired node has no member, and its agent's last report is from before the retirement.
-    ...(host.retirement === undefined ? [...wrongPeerUrl(host), ...memberProblems(host)] : []),
+    // A retired or removed node has no member, and nothing repairs it.
+    ...(host.retirement === undefined && !isRemoved(host)
+      ? [...wrongPeerUrl(host), ...memberProblems(host)]
+      : []),
   ]).map((problem) => duringDrain(problem, hasQuorum(host) ? host.drain?.node : undefined));
   return { verdict: verdictOf(host, diagnosis), diagnosis };
+}
+
+function isRemoved({ spec }: HostState): boolean {
+  return spec?.unwanted.includes(spec.node) === true;
 }
 
 function verdictOf(host: HostState, diagnosis: readonly Problem[]): Verdict {
@@ -117,14 +123,21 @@ function agentProblems(host: HostState): Problem[] {
         actions: [hostCommand(nodes, isSystemd ? `${start} || journalctl -u etcd-agent -n 20` : start)],
       }),
     );
-  if (retirement !== undefined)
+  if (retirement !== undefined || isRemoved(host))
     problems.push(
       problemOf('nodeRetired', {
         nodes,
         severity: 'note',
         cause: 'this node was removed from the cluster',
         consequence: 'Its agent does not start etcd',
-        actions: [taskAction([], addAgainAdvice)],
+        actions: [
+          taskAction(
+            [],
+            retirement === undefined
+              ? `to add it again, run coordinator member replace ${nodes[0]}`
+              : addAgainAdvice,
+          ),
+        ],
       }),
     );
   return problems;

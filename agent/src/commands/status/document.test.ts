@@ -47,6 +47,7 @@ const healthy: StatusFacts = {
   identity: { cluster: 'prod', node: 'etcd0' },
   token: undefined,
   spec: {
+    unwanted: [],
     generation: 1,
     memberId: '0',
     cluster: { clusterId: 'c' },

@@ -39,6 +39,13 @@ export function manualOrConvergeAdvice(manual: string): string {
   return converging === undefined ? manual : suggestedApplyCommand();
 }
 
+/** Returns the command that installs a new host and replaces the lost one's member, on either route. */
+export function suggestedReplaceCommand(): string {
+  const command =
+    converging === undefined ? `${coordinator()} apply -f FILE --converge` : suggestedApplyCommand();
+  return converging?.options.includes('--package') ? command : `${command} --package etcd-agent_*.deb`;
+}
+
 /** Returns the command that upgrades the agents, with a placeholder for the package files. */
 export function suggestedAgentUpgradeCommand(): string {
   return `${suggestedStageCommand('install')} --package FILES`;

@@ -201,7 +201,7 @@ export const refusalAdvice = {
     next: `if the host was reused: ${coordinator()} member remove ${node}\nif the address is wrong, correct it in the topology file`,
   }),
   hostOfOtherCluster: ({ node }: AdviceContext) => ({
-    next: `a host can run only one member: use another host, or first run member remove ${node} with the other cluster's state directory, and then reset the host as in ${nodeRecipes.clone}`,
+    next: `a host can run only one member: use another host, or first run member remove ${node} with the other cluster's state directory, and then reset the host as in ${nodeRecipes.clone}\nto free all hosts of the other cluster, run destroy with its state directory`,
   }),
   stateCaOutdated: () => ({
     cause:

@@ -128,7 +128,7 @@ let spelled: RegExp | undefined;
 
 /** Records the top-level commands to which `addStateFlag` adds the option. Call this once at startup. */
 export function setCommandsUsingState(names: readonly string[]): void {
-  spelled = new RegExp(`(^|[\\s\`'"(;:])coordinator(?= (?:${names.join('|')})(?![\\w-]))`, 'g');
+  spelled = new RegExp(`(^|[\\s\`'"(;:])(?<!sudo )coordinator(?= (?:${names.join('|')})(?![\\w-]))`, 'g');
 }
 
 /** Strips `--state` before a command is stored, because another user may reach the state directory by a different path. */

@@ -5,6 +5,7 @@
  */
 import { accessSync, constants, statSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { sudoUser } from '../sudo.js';
 import { shellQuote } from './shell-quote.js';
 
 const { COORDINATOR_CHECKOUT: named, PATH: path = '', npm_lifecycle_event: npmScript } = process.env;
@@ -38,11 +39,15 @@ export function isExecutable(file: string): boolean {
   }
 }
 
-/**
- * The command that runs this program. This is `coordinator`, or the full path when running from a source checkout with
- * no `coordinator` on the PATH.
- */
-export const coordinatorExecutable: string =
+/** This is `coordinator`, or the full path when running from a source checkout with no `coordinator` on the PATH. */
+const program =
   checkoutBinDir === undefined || findOnPath('coordinator') !== undefined
     ? 'coordinator'
     : shellQuote(join(checkoutBinDir, 'coordinator'));
+
+/** A root shell from `sudo -s` has the shell as its `SUDO_COMMAND`, and needs no prefix. */
+const wasTypedWithSudo =
+  sudoUser() !== undefined && /^\S*\/coordinator( |$)/.test(process.env.SUDO_COMMAND ?? '');
+
+/** The command that runs this program with the same account, and therefore with the same default state directory. */
+export const coordinatorExecutable: string = wasTypedWithSudo ? `sudo ${program}` : program;

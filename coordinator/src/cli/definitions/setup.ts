@@ -11,11 +11,13 @@ import {
 } from './parameters.js';
 import {
   canaryOptions,
+  confirmOption,
   dryRunFlag,
   parseDurationOption,
   parseWholeNumber,
   timeoutOption,
   yesFlag,
+  yesWithConfirmFlag,
 } from './shared-options.js';
 
 /** Gives an operator time to deliver a join token manually, while limiting the risk from a forgotten token file. */
@@ -175,7 +177,7 @@ To install without ssh, copy the package to each host and run as root:
       yes: flagOption('-y, --yes', 'restart or remove members without asking for confirmation'),
       confirm: stringOption(
         '--confirm <name>',
-        'cluster name; required with --yes to change addresses without a quorum',
+        'cluster name; required with --yes to replace a lost host, or to change addresses without a quorum',
       ),
       converge: flagOption(
         '--converge',
@@ -198,6 +200,20 @@ To install without ssh, copy the package to each host and run as root:
     ],
     // `--converge` renews them itself, because its result reports whether anything changed.
     renewsCertificates: (options) => !options.dryRun && !options.converge,
+  }),
+  destroy: defineCommand({
+    group: 'Set up',
+    summary: 'stop the cluster permanently and free its hosts, without deleting any data',
+    options: {
+      dryRun: dryRunFlag('list the clients and print the plan without making changes'),
+      yes: yesWithConfirmFlag,
+      confirm: confirmOption,
+    },
+    details: `
+The data, the snapshots and the state directory are moved aside, and the agents are un-enrolled. You can then create a
+new cluster on the same hosts. If a host is unreachable, the command continues without it, and exits with code 3.`,
+    examples: ['destroy --dry-run', 'destroy --yes --confirm trial'],
+    skipsStateBackup: true,
   }),
   env: defineCommand({
     group: 'Set up',

@@ -26,6 +26,7 @@ export const commandHandlers: {
     converge
       ? (await import('../commands/change/converge.js')).convergeHandler
       : (await import('../commands/change/apply.js')).applyHandler,
+  destroy: async () => (await import('../commands/setup/destroy.js')).destroyHandler,
   env: async () => (await import('../offline/env-command.js')).envHandler,
   status: async ({ watch }) =>
     watch

@@ -102,17 +102,23 @@ async function createContext(
 ): Promise<Context> {
   const [
     { explicitStateDir, stateDirPath },
+    { returnStateToOwners },
     { readConvergeFile },
     { createProgressReporter, printNotice },
     { processTerminal },
   ] = await Promise.all([
     import('../../store/state/state-dir.js'),
+    import('../../store/state/state-owner.js'),
     import('../../store/state/converge-file.js'),
     import('../output/progress.js'),
     import('../output/terminal.js'),
   ]);
   setNoticeListener(printNotice);
-  process.once('exit', removeTemporaryDirectories);
+  process.once('exit', () => {
+    removeTemporaryDirectories();
+    for (const path of returnStateToOwners())
+      process.stderr.write(`warning: cannot give the new files in ${path} to its owner\n`);
+  });
   let stateDir: string | undefined;
   return {
     // Resolved on first use, so that a command without a state directory also works for a user without a home directory.

@@ -91,6 +91,8 @@ const rules: { readonly [M in keyof AgentMethods]: Rule<M> } = {
   'member.remove': unsafeUnlessDryRun,
   'member.replace': unsafeUnlessDryRun,
   'node.dependents': 'readOnly',
+  // After a success, the agent no longer accepts this coordinator.
+  'node.destroy': unsafeUnlessDryRun,
   'node.observe': 'readOnly',
   'node.retire': 'idempotent',
   'operation.look': 'readOnly',

@@ -31,9 +31,21 @@ export async function saveBucketPrefixOwnerId(state: StateDir): Promise<void> {
  * nothing in the bucket if the credentials may not read the marker.
  */
 export async function claimBucketPrefix(state: StateDir, bucket: Bucket, cluster: string): Promise<void> {
-  const { claimOwnership, foreignOwnerProblem } = await import('@etcd-agent/offsite');
+  const { claimOwnership } = await import('@etcd-agent/offsite');
   await saveBucketPrefixOwnerId(state);
-  if ((await claimOwnership(bucket, cluster, await bucketPrefixOwnerId(state))) !== 'foreign') return;
-  const { message, likelyCause } = foreignOwnerProblem(bucket.destination, cluster);
-  throw new Failure({ exit: 'refused', what: message, cause: likelyCause });
+  if ((await claimOwnership(bucket, cluster, await bucketPrefixOwnerId(state))) === 'foreign')
+    throw await foreignPrefixFailure(bucket, cluster);
+}
+
+/** For a cluster that has no state directory yet, and therefore owns no prefix. */
+export async function refuseClaimedPrefix(bucket: Bucket, cluster: string): Promise<void> {
+  const { readOwnership } = await import('@etcd-agent/offsite');
+  if ((await readOwnership(bucket, cluster, 'no owner')) === 'foreign')
+    throw await foreignPrefixFailure(bucket, cluster);
+}
+
+async function foreignPrefixFailure({ destination }: Bucket, cluster: string): Promise<Failure> {
+  const { foreignOwnerProblem } = await import('@etcd-agent/offsite');
+  const { message, likelyCause } = foreignOwnerProblem(destination, cluster);
+  return new Failure({ exit: 'refused', what: message, cause: likelyCause });
 }

@@ -97,7 +97,7 @@ describe("publishing each node's configuration (spec) to the agents", () => {
     const { cluster, record, links } = await setUp([3, 3, 0]);
     const { missed } = await publishSpecs(cluster, record, fakeConnections(links));
     expect(missed[0]?.failure.parts.next).toMatch(
-      /upgrade the etcd-agent package on n2, .*\nif the host was reinstalled: coordinator token n2 --replace/,
+      /upgrade the etcd-agent package on n2, .*\nif the host was reinstalled .*\nwithout ssh: coordinator token n2 --replace/,
     );
   });
 });

@@ -6,6 +6,7 @@ import { monitorsRecordSchema } from '../../store/ca/monitor.js';
 import { standbyCasSchema } from '../../store/ca/rotation-record.js';
 import { backupKeySchema } from '../../store/state/backup-key.js';
 import type { DamagedFile } from '../../store/state/damaged-file.js';
+import { destructionSchema } from '../../store/state/destruction.js';
 import { migrationRecordSchema } from '../../store/state/migration-record.js';
 import {
   clusterRecordSchema,
@@ -47,6 +48,7 @@ const schemas: readonly (readonly [path: RegExp, schema: z.ZodType])[] = [
   [/^nodes\/.*\.json$/, nodeRecordSchema],
   [/^tokens\/.*\.json$/, tokenRecordSchema],
   [/^releases\/.*\.json$/, releaseDigestSchema],
+  [/^destruction\.json$/, destructionSchema],
   [/^migration\.json$/, migrationRecordSchema],
   [/^survivors\/.*\/grade\.json$/, recoveryGradeSchema],
   [/^survivors\/.*\/pending\.json$/, z.array(survivorSnapshotSchema)],

@@ -19,6 +19,7 @@ import type { BootstrapObservation } from '../setup/bootstrap/observe-and-plan.j
 import { bootstrap } from '../setup/bootstrap/run.js';
 import { initStateDirectory } from '../setup/init-state.js';
 import { installAgentsChange } from '../setup/install-agent/install-agents.js';
+import { markForReplacement } from './lost-host.js';
 import {
   describeApplyEffects,
   describeBootstrapEffects,
@@ -55,6 +56,10 @@ export async function executeConvergeStage(
     case 'update-agents':
     case 'install':
       return installAgents(context, request, stage.nodes, guard);
+    case 'replace':
+      for (const { nodeAddress } of request.targets)
+        if (stage.nodes.includes(nodeAddress.name)) await markForReplacement(context, nodeAddress, guard);
+      return;
     case 'apply':
     case 'add-nodes':
       return applyTopology(context, stage.apply, resume, guard);

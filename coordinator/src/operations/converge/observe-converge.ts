@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import { checkCompactionSettings, harmfulSettings } from '@etcd-agent/etcd';
 import { linuxFiles } from '@etcd-agent/platform';
+import { withNextStep } from '../../base/advice/next-step.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
@@ -10,15 +11,20 @@ import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { openCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { refuseDuringRestore } from '../../cluster/record/unfinished-restore.js';
+import { readDestruction } from '../../store/state/destruction.js';
 import { leftoverStateFiles } from '../../store/state/leftovers.js';
+import { isDefaultStateDir } from '../../store/state/state-dir.js';
+import { findOtherAccountState } from '../../store/state/state-owner.js';
 import { changesMembers } from '../../store/topology/changes/change-rules.js';
+import { diffTopologies } from '../../store/topology/changes/differences.js';
 import { applyChange } from '../change/apply/apply-change.js';
+import { refuseDisallowedChanges } from '../change/apply/plan/refuse-changes.js';
 import { isReaddressingTo } from '../change/readdress/readdress-change.js';
 import { checkEtcdFile } from '../install-etcd/etcd-file.js';
 import { previewRunOptions, withResourceScope } from '../runner/run-stages.js';
 import { userSuppliedCaProblems } from '../security/certificates/rehearse-locally.js';
 import { bootstrap } from '../setup/bootstrap/run.js';
-import { inspectHosts, type StoredCluster } from './inspect-hosts.js';
+import { inspectHosts, isRemovedNode, type StoredCluster } from './inspect-hosts.js';
 import type { ConvergeFacts } from './plan/plan-stages.js';
 import { previewBackupKey } from './preview-backup-key.js';
 import { previewRelease } from './preview-release.js';
@@ -33,14 +39,21 @@ export async function observeConverge(
   const { topology: target } = request.reading;
   const stored = await readStored(stateDir);
   const record = stored?.record;
-  const isRemoved = (node: string) =>
-    record?.unwanted.includes(node) === true &&
-    stored!.cluster.topology.nodes.some(({ name }) => name === node);
-  const targets = request.targets.filter(({ nodeAddress }) => !isRemoved(nodeAddress.name));
-  const base = { target, desired: targets.map(({ nodeAddress }) => nodeAddress) };
+  const { targets } = request;
+  const describeNodes = (hosts: ConvergeFacts['hosts']) => {
+    const isReplaced = (name: string) => hosts.some(({ node, replaces }) => node === name && replaces);
+    const listed = targets.map(({ nodeAddress }) => nodeAddress);
+    const removed = listed.filter(({ name }) => isRemovedNode(stored, name) && !isReplaced(name));
+    return {
+      target,
+      hosts,
+      desired: listed.filter((node) => !removed.includes(node)),
+      removed: removed.map(({ name }) => name),
+    };
+  };
   if (stored !== undefined && (await isReaddressingTo(stateDir, target))) {
     const readdress = { steps: ['finish restarting the cluster at the new addresses'], isResumed: true };
-    return { ...base, lifecycle: 'running', hosts: [], joining: [], readdress, warnings: [] };
+    return { ...describeNodes([]), lifecycle: 'running', joining: [], readdress, warnings: [] };
   }
   if (stored !== undefined) await refuseDuringRestore(stored.cluster.state, record);
   if (record?.resetting === true)
@@ -50,6 +63,11 @@ export async function observeConverge(
       ...refusalAdvice.resetInProgress(),
     });
 
+  // Under another name, the file describes another cluster, so the problems of its hosts would mislead.
+  const renaming =
+    stored && diffTopologies(stored.cluster.topology, target).filter(({ path }) => path === 'name');
+  refuseDisallowedChanges(renaming ?? [], record, { file: request.file, leaving: [] });
+
   const recoveryFile = await previewBackupKey(context, request, stored);
   let facts: ConvergeFacts;
   if (stored !== undefined && record?.completedAt !== undefined) {
@@ -57,34 +75,65 @@ export async function observeConverge(
     const preview = await withResourceScope(context, (scope) =>
       previewRunningCluster(context, scope, request, { ...stored, record }, { hosts, recoveryFile }),
     );
-    facts = { ...base, lifecycle: 'running', hosts, recoveryFile, ...preview };
+    facts = { ...describeNodes(hosts), lifecycle: 'running', recoveryFile, ...preview };
   } else {
     refuseBadFirstTopology(request);
     const preview = await (stored === undefined
       ? previewInit(context, request)
       : previewStore(context, request));
-    const hosts = await inspectHosts(context, request, targets, stored);
+    const hosts = await inspectHosts(context, request, targets, stored).catch(async (error: unknown) => {
+      throw stored === undefined ? await withOtherAccountAdvice(stateDir, error) : error;
+    });
     facts = {
-      ...base,
+      ...describeNodes(hosts),
       lifecycle: stored === undefined ? 'noState' : 'initialized',
-      hosts,
       recoveryFile,
       ...preview,
     };
   }
   await previewRelease(context.progress, stored?.cluster.state, target, facts.hosts);
-  const removed = target.nodes
-    .filter(({ name }) => isRemoved(name))
-    .map(
-      ({ name }) =>
-        `warning: the member on ${name} was removed, and stays removed until you run member replace`,
-    );
-  return { ...facts, warnings: [...removed, ...facts.warnings, ...(await previewBootstrap(context, facts))] };
+  const warnings = [
+    ...absenceWarnings(facts),
+    ...facts.warnings,
+    ...(await previewBootstrap(context, facts)),
+  ];
+  return { ...facts, warnings };
+}
+
+/** A forgotten or unnecessary sudo selects an empty state directory, so the cluster's own hosts look foreign. */
+async function withOtherAccountAdvice(stateDir: string, error: unknown): Promise<unknown> {
+  const other = isDefaultStateDir(stateDir) ? await findOtherAccountState() : undefined;
+  if (other === undefined || !(error instanceof Failure)) return error;
+  const next = [`${other.cause}; to use it: ${other.next}`, error.parts.next ?? []].flat().join('\n');
+  return new Failure({ ...error.parts, next }, { cause: error });
+}
+
+function absenceWarnings({ removed, hosts }: ConvergeFacts): string[] {
+  const declined = hosts.flatMap(({ node, notReplaced }) =>
+    notReplaced ? [{ node, ...notReplaced.parts }] : [],
+  );
+  return [
+    ...removed
+      .filter((name) => !declined.some(({ node }) => node === name))
+      .map(
+        (name) =>
+          `warning: the member on ${name} was removed, and stays removed until you run ${coordinator()} member replace ${name}, or until a new host answers over ssh at its address`,
+      ),
+    ...declined.map(({ node, what, cause = what, next = [] }) =>
+      withNextStep(`warning: ${node} is not replaced: ${cause}`, [next].flat().join('\n')),
+    ),
+  ];
 }
 
 async function readStored(stateDir: string): Promise<StoredCluster | undefined> {
   if ((await linuxFiles.stat(join(stateDir, 'cluster.yaml'))).kind === 'missing') return undefined;
   const cluster = await openCluster(stateDir);
+  if ((await readDestruction(cluster.state)) !== undefined)
+    throw new Failure({
+      exit: 'refused',
+      what: `the destruction of ${cluster.topology.name} has begun`,
+      next: `${coordinator()} destroy   # finishes it`,
+    });
   return { cluster, record: await readClusterRecord(cluster.state) };
 }
 

@@ -32,7 +32,9 @@ export async function previewBackupKey(
   if (key === undefined) await checkNewRecoveryFile(recoveryFile, stateDir);
   if (s3 === undefined) return recoveryFile;
   await readS3Credentials(s3.credentialsFile);
-  await progress.phase('Test the destination', () => testBackupDestination(s3, topology.name));
+  await progress.phase('Test the destination', () =>
+    testBackupDestination(s3, topology.name, stored === undefined ? 'newCluster' : undefined),
+  );
   return recoveryFile;
 }
 

@@ -39,7 +39,7 @@ import type { ConvergeFacts } from './plan/plan-stages.js';
 import { previewUpgrade } from './preview-upgrade.js';
 import type { ConvergeRequest } from './request.js';
 
-export type ConvergePreview = Omit<ConvergeFacts, 'target' | 'desired' | 'lifecycle' | 'hosts'>;
+export type ConvergePreview = Omit<ConvergeFacts, 'target' | 'desired' | 'removed' | 'lifecycle' | 'hosts'>;
 
 export async function previewRunningCluster(
   context: CommandContext,
@@ -53,7 +53,16 @@ export async function previewRunningCluster(
   const changes = diffTopologiesByNodeName(cluster.topology, target);
   const added = addedNodes(changes);
   const inFile = (node: string) => target.nodes.some(({ name }) => name === node);
-  const replacing = record.replaces.map(({ node }) => node).filter(inFile);
+  const lost = hosts.filter(({ replaces }) => replaces).map(({ node }) => node);
+  // `apply` ignores a node that has no member, so it is marked only afterward. That lets the others restart first.
+  const lostMembers = record.members.filter(
+    ({ name }) => lost.includes(name) && !record.unwanted.includes(name),
+  );
+  const replaces = [
+    ...record.replaces,
+    ...lostMembers.map(({ name, memberId }) => ({ node: name, memberId })),
+  ];
+  const replacing = replaces.map(({ node }) => node).filter(inFile);
   const enrolling = hosts
     .filter(({ steps }) => steps.some(({ kind }) => kind === 'token'))
     .map(({ node }) => node);
@@ -84,7 +93,11 @@ export async function previewRunningCluster(
   const isUpgradeFirst =
     target.etcd.install?.from === 'package' && !isUploadedSource(cluster.topology.etcd.install);
   const live = withUpdatedAgents(observed.live!, updated);
-  const expected = { ...observed, live: isUpgradeFirst ? withUpgradedEtcd(live) : live };
+  const expected = {
+    ...observed,
+    record: { ...observed.record!, replaces },
+    live: isUpgradeFirst ? withUpgradedEtcd(live) : live,
+  };
   const plan = change.plan(expected);
   if (plan.kind !== 'live') {
     if (joining.length === 0 && !changes.some(isInstallSourceChange))
@@ -104,9 +117,10 @@ export async function previewRunningCluster(
   const rebuilt = plan.rebuilt.find(({ name }) => !joining.includes(name));
   if (rebuilt !== undefined)
     throw new Failure({
+      ...(hosts.find(({ node }) => node === rebuilt.name)?.notReplaced?.parts ??
+        refusalAdvice.hostReinstalled({ node: rebuilt.name })),
       exit: 'refused',
       what: `the host at the new address of ${rebuilt.name} does not have that node's identity`,
-      ...refusalAdvice.identityLost({ node: rebuilt.name }),
     });
 
   // An agent that is stopped or too old cannot test the change yet. Each stage rehearses again before it acts.
@@ -141,6 +155,7 @@ export async function previewRunningCluster(
   const stopsEtcd = upgrade !== undefined || plan.restarts.length + removed.length > 0;
   return {
     joining,
+    lostMembers: lostMembers.map(({ name }) => name),
     settings:
       applyPlanHasWork(plan, observed) || isUnfinished || createsKey
         ? { request: first, reading, plan }

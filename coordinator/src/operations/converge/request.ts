@@ -28,4 +28,6 @@ export interface ConvergeRequest extends SshAccess {
   /** Where an etcd upgrade saves its snapshot. */
   readonly snapshotDirectory: string;
   readonly dryRun: boolean;
+  /** Whether a lost host may be replaced. `unconfirmed` means that `--yes` was given without `--confirm`. */
+  readonly replacement: 'allowed' | 'unconfirmed';
 }

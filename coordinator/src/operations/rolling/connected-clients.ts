@@ -96,6 +96,10 @@ export function applicationConnections(
   });
 }
 
+export function describeClient({ node, address, connections }: ConnectedClient): string {
+  return `${address} is connected to ${node} (${connections} ${connections === 1 ? 'connection' : 'connections'})`;
+}
+
 /** Lists the connected clients and the endpoints they should switch to. `after` is the new membership. */
 export function connectedClientNotes(
   clients: readonly ConnectedClient[],
@@ -103,10 +107,7 @@ export function connectedClientNotes(
 ): string[] {
   const endpoints = after.map(({ clientURL }) => clientURL);
   return [
-    ...clients.map(
-      ({ node, address, connections }) =>
-        `${address} is connected to ${node} (${connections} ${connections === 1 ? 'connection' : 'connections'})`,
-    ),
+    ...clients.map(describeClient),
     `endpoints for kube-apiserver: --etcd-servers=${endpoints.join(',')}`,
     `endpoints for Patroni: ${patroniHostsSetting(endpoints)}`,
   ];

@@ -100,6 +100,8 @@ export interface Confirmation {
   readonly question: string;
   /** The cluster name that the operator must type to confirm. Omitted for a yes/no prompt. */
   readonly name?: string;
+  /** For a yes/no prompt: the cluster name that `--confirm` must give in addition to `--yes`. */
+  readonly nameWithYes?: string;
 }
 
 /** A consent that `--yes` and `--confirm` do not give. The operator types `answer`, or passes it to `option`. */

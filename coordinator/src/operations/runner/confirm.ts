@@ -13,7 +13,8 @@ type Consent = Pick<RunChangeOptions, 'yes' | 'confirm'>;
  * Whether the command-line flags confirm the change. Destructive changes require `--confirm NAME` in addition to
  * `--yes`, because operators often pass `--yes` out of habit.
  */
-export function isConfirmedByFlags({ name }: Confirmation, { yes = false, confirm }: Consent): boolean {
+export function isConfirmedByFlags(confirmation: Confirmation, { yes = false, confirm }: Consent): boolean {
+  const name = confirmation.name ?? confirmation.nameWithYes;
   if (name === undefined) return yes;
   refuseWrongName(confirm, name);
   if (!yes || confirm !== undefined) return yes;
@@ -34,14 +35,16 @@ export function refuseWrongName(confirm: string | undefined, name: string): void
  * operator types the wrong cluster name.
  */
 export async function promptForConfirmation(
-  { question, name }: Confirmation,
+  { question, name, nameWithYes = name }: Confirmation,
   { prompt }: Terminal,
 ): Promise<boolean> {
   if (prompt === undefined)
     throw new Failure({
       exit: 'usage',
       what: 'this command requires confirmation, but no terminal is available',
-      ...(name === undefined ? { next: rerunCommand('--yes') } : needsNameAdvice({ cluster: name })),
+      ...(nameWithYes === undefined
+        ? { next: rerunCommand('--yes') }
+        : needsNameAdvice({ cluster: nameWithYes })),
     });
   if (name === undefined) return /^y(es)?$/i.test((await prompt(`${question} [y/N] `)).trim());
   const typed = (await prompt(`${question}\nType the name of the cluster (${name}) to continue: `)).trim();

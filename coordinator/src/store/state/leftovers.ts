@@ -2,6 +2,7 @@
 
 import { linuxFiles } from '@etcd-agent/platform';
 import { suggestedApplyCommand } from '../../base/advice/apply-commands.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 
 const unfinishedName =
@@ -9,22 +10,35 @@ const unfinishedName =
 
 /**
  * Matches directory entries that `init` can ignore: the coordinator's lock files, its temporary files, anything an
- * earlier `init` moved aside, and the `lost+found` of a new file system. Other dotfiles do not match.
+ * earlier `init` or `destroy` moved aside, and the `lost+found` of a new file system. Other dotfiles do not match.
  */
 const auxiliaryName =
-  /^(lock\.\d+|\.lock\.[0-9a-f]+\.lock-tmp|\.(cluster\.yaml|[\w.-]+\.jsonl?)\.\d+\.[0-9a-f]+\.etcd-agent-tmp|unfinished-.*|lost\+found)$/;
+  /^(lock\.\d+|\.lock\.[0-9a-f]+\.lock-tmp|\.(cluster\.yaml|[\w.-]+\.jsonl?)\.\d+\.[0-9a-f]+\.etcd-agent-tmp|unfinished-.*|destroyed-[0-9TZ-]+|lost\+found)$/;
+
+export function isAuxiliaryFile(name: string): boolean {
+  return auxiliaryName.test(name);
+}
+
+/** Exists from the start of `coordinator destroy` until the state has moved aside. */
+export const destructionFile = 'destruction.json';
 
 /** Lists the files left by an interrupted `init`. Throws Failure if the directory contains anything else. */
 export async function leftoverStateFiles(path: string): Promise<readonly string[]> {
   const status = await linuxFiles.stat(path);
   if (status.kind === 'missing') return [];
   const names = status.kind === 'directory' ? await linuxFiles.list(path) : [];
+  if (names.includes(destructionFile))
+    throw new Failure({
+      exit: 'refused',
+      what: `the destruction of the cluster in ${path} is unfinished`,
+      next: `${coordinator()} destroy`,
+    });
   if (names.includes('cluster.yaml') && names.includes('ca')) {
     throw new Failure({
       exit: 'refused',
       what: `${path} already contains cluster state`,
       cause: 'the directory holds the CA keys of an existing cluster, which are never overwritten',
-      next: `${suggestedApplyCommand()}   # applies an edited topology; for another cluster, use --state DIR`,
+      next: `${suggestedApplyCommand()}   # applies an edited topology; for another cluster, use --state DIR\nto start over: ${coordinator()} destroy`,
     });
   }
   // Names such as `ca` are common. `init` creates a lock file before any of them, and the last one is never deleted.

@@ -15,7 +15,7 @@ import { leftoverStateFiles } from './leftovers.js';
 import { readStateFile } from './read-state-file.js';
 import {
   findOtherAccountState,
-  foreignStateFailure,
+  noteStateOwner,
   type OtherAccountState,
   rootStateDir,
   userStateDir,
@@ -57,7 +57,7 @@ export function stateDirPath(flag: string | undefined, environment: NodeJS.Proce
   return userStateDir(environment.XDG_STATE_HOME);
 }
 
-function isDefaultStateDir(path: string): boolean {
+export function isDefaultStateDir(path: string): boolean {
   try {
     return path === stateDirPath('');
   } catch {
@@ -136,6 +136,11 @@ export class StateDir {
     });
   }
 
+  /** For a directory whose state is being moved aside, so that it may lack the topology. */
+  static unchecked(path: string): StateDir {
+    return new StateDir(path);
+  }
+
   private static async existing(path: string): Promise<StateDir> {
     const state = new StateDir(path);
     const status = await localDisk.files.stat(state.file('cluster.yaml'));
@@ -152,8 +157,7 @@ export class StateDir {
         isDefaultStateDir(path) ? await findOtherAccountState() : undefined,
       );
     }
-    const refusal = foreignStateFailure(path, status.uid, process.getuid?.());
-    if (refusal !== undefined) throw refusal;
+    noteStateOwner(path, status);
     return state;
   }
 

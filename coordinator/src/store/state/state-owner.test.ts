@@ -68,19 +68,3 @@ it('the usual advice remains if no state exists, or if the directory is not the 
   expect(await open(0, ofRoot, {})).toMatchObject(usual);
   expect(await open(ann, '/srv/mistyped', { [ofRoot]: denied })).toMatchObject(usual);
 });
-
-it("root is refused a user's state, which its files would lock", async () => {
-  expect(await open(0, ofAnn, { [ofAnn]: ownedBy(ann) })).toMatchObject({
-    exit: 'refused',
-    next: expect.stringContaining("without sudo, or with sudo -u '#1000'"),
-  });
-});
-
-it.each([
-  ['a user opens their own state', ann, ofAnn, ann],
-  ['root opens its own state', 0, '/srv/state', 0],
-  ['root opens its state on NFS', 0, '/srv/state', 65_534],
-  ['the renewal timer opens the default directory, whoever owns it', 0, ofRoot, ann],
-])('%s', async (_, uid, path, owner) => {
-  expect(await open(uid, path, { [path]: ownedBy(owner) })).toBe('opened');
-});

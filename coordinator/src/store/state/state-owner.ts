@@ -2,12 +2,11 @@
  * Handles the two accounts that `sudo` gives an operator. Each has its own default state directory, and the owner of a
  * state directory cannot read the files that root writes to it.
  */
+import { spawnSync } from 'node:child_process';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { linuxAccounts } from '@etcd-agent/platform';
-import { shellQuote } from '../../base/advice/shell-quote.js';
+import { type FileOwner, linuxAccounts } from '@etcd-agent/platform';
 import { rerunCommand } from '../../base/advice/suggested-commands.js';
-import { Failure } from '../../base/failure.js';
 import { localDisk } from '../../base/local-disk.js';
 import { sudoUser } from '../../base/sudo.js';
 
@@ -38,24 +37,24 @@ export async function findOtherAccountState(): Promise<OtherAccountState | undef
   if ((await localDisk.files.stat(join(path, 'cluster.yaml'))).kind !== 'file') return undefined;
   return {
     cause: `${user} has a state directory, ${path}`,
-    next: `${rerunCommand()}   # as ${user}, without sudo`,
+    next: `${rerunCommand().replace(/^sudo /, '')}   # as ${user}, without sudo`,
   };
 }
 
-/** NFS gives root's own files to this user. */
-const nobodyUid = 65_534;
+const otherUsersDirs = new Map<string, FileOwner>();
 
-/** Refuses root the state of another user. Root's default directory is exempt, because the renewal timer uses it. */
-export function foreignStateFailure(
-  path: string,
-  ownerUid: number,
-  callerUid: number | undefined,
-): Failure | undefined {
-  if (callerUid !== 0 || [0, nobodyUid].includes(ownerUid) || path === rootStateDir) return undefined;
-  return new Failure({
-    exit: 'refused',
-    what: `${path} belongs to the user with ID ${ownerUid}, not to root`,
-    cause: 'that user could not read the files that root would write there',
-    next: `run the command as that user: without sudo, or with sudo -u '#${ownerUid}'\nor give the state to root: sudo chown -R root: ${shellQuote(`${path}/`)}`,
+/** Remembers a state directory that root uses but another user owns. */
+export function noteStateOwner(path: string, owner: FileOwner): void {
+  if (process.getuid?.() === 0 && owner.uid !== 0) otherUsersDirs.set(path, owner);
+}
+
+/**
+ * Gives root's files in those directories to their owners, and returns the directories for which that failed. It is
+ * synchronous, so that it can run when the process exits. `chown` follows no symbolic link that appears meanwhile.
+ */
+export function returnStateToOwners(): string[] {
+  return [...otherUsersDirs].flatMap(([path, { uid, gid }]) => {
+    const args = ['-hR', '--from=0', `+${uid}:+${gid}`, '--', `${path}/`];
+    return spawnSync('chown', args, { stdio: 'ignore' }).status === 0 ? [] : [path];
   });
 }

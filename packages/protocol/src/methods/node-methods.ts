@@ -18,6 +18,22 @@ const etcdLoginSchema = z.strictObject({
 /** Maximum bytes of log text per response. After JSON escaping, the response can be several times this size. */
 export const logBytesMax = 512 * 1024;
 
+/** Names the directories into which `coordinator destroy` moves files. */
+export const destroyMarkSchema = z.string().regex(/^destroyed-[0-9TZ-]{1,40}$/);
+
+/** Where a node's files are after `node.destroy`. Null means that the node had none. */
+export const destroyedNodeSchema = z.strictObject({
+  data: z.string().nullable(),
+  /** The part of `data` that is on a separate WAL disk. */
+  wal: z.string().nullable(),
+  snapshots: z.string().nullable(),
+  newestSnapshot: z.strictObject({ path: z.string(), at: instantSchema }).nullable(),
+  /** The directory that the topology names. Its files stay in place, because others may share it. */
+  sharedSnapshots: z.string().nullable(),
+  state: z.string(),
+});
+export type DestroyedNode = z.infer<typeof destroyedNodeSchema>;
+
 export const nodeMethods = defineMethods({
   /**
    * Returns the agent's identity, version and spec generation. This is the coordinator's first call on every
@@ -71,6 +87,15 @@ export const nodeMethods = defineMethods({
     roles: ['coordinator'],
     params: z.strictObject({ generation: z.int().min(1) }),
     result: z.strictObject({}),
+  },
+  /**
+   * Retires the node, moves its data, snapshots and identity aside, and restarts the agent without an identity. A dry
+   * run only checks that this is possible, and returns null. An interrupted call can be repeated.
+   */
+  'node.destroy': {
+    roles: ['coordinator'],
+    params: z.strictObject({ mark: destroyMarkSchema, dryRun: z.boolean() }),
+    result: z.strictObject({ moved: destroyedNodeSchema.nullable() }),
   },
   /** Stores the etcd user and password with which the agent logs in if etcd denies a call. Null removes them. */
   'login.set': { roles: ['coordinator'], params: etcdLoginSchema, result: z.strictObject({}) },

@@ -151,7 +151,6 @@ function nextSteps({ silent, responded }: StateRefreshResult): OutputNote[] {
   const nodes = silent.map(({ nodeAddress }) => nodeAddress.name);
   const replace = [
     `${coordinator()} topology > cluster.yaml   # edit the address if it has changed`,
-    ...nodes.map((node) => `${coordinator()} token ${node} --replace > /dev/null`),
     `${coordinator()} apply -f cluster.yaml --converge --package etcd-agent_*.deb`,
   ];
   return [

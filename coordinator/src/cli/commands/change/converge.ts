@@ -75,6 +75,7 @@ async function requestOf(flags: CliOptions<'apply'>, stateDir: string): Promise<
     ...(remove.length === 0 ? [] : ['--remove', ...remove]),
     ...(disconnectClients ? ['--disconnect-clients'] : []),
     ...(flags.yes && !dryRun ? ['--yes'] : []),
+    ...(flags.yes && !dryRun && flags.confirm !== undefined ? ['--confirm', flags.confirm] : []),
   ];
   setConvergeFile(resolve(file), words);
   const reading = readEditedTopology(file, stateDir);
@@ -86,6 +87,7 @@ async function requestOf(flags: CliOptions<'apply'>, stateDir: string): Promise<
     disconnectClients,
     parallel,
     dryRun,
+    replacement: flags.yes && flags.confirm === undefined ? 'unconfirmed' : 'allowed',
     canary: canary === undefined ? undefined : { node: canary, soakMs },
     targets: resolveInstallTargets(nodeAddressesOf(reading.topology), [], flags.hosts),
     settings: { options: checkedSshOptions(flags.sshOptions), configFile: flags.sshConfig, user: flags.user },
@@ -122,6 +124,7 @@ function convergeView(
     kind: 'Converge',
     cluster,
     ...stagesDocument(outcome),
+    removed: plan.removed,
     warnings: warningsOf(plan, subject),
   };
   const hasBucket = reading.topology.snapshots?.s3 !== undefined;
@@ -142,9 +145,13 @@ function convergeView(
       notes: [...document.warnings, ...outcome.notes, nextStep(resume)],
     };
   const down = members.filter(({ healthy }) => !healthy);
+  const match =
+    plan.removed.length > 0
+      ? `lacks ${plan.removed.join(', ')}, which ${file} lists`
+      : `${done === 0 ? 'already matches' : 'now matches'} ${file}`;
   return {
     document,
-    table: `Cluster ${cluster} ${done === 0 ? 'already matches' : 'now matches'} ${file}: ${members.length - down.length} of ${members.length} members healthy`,
+    table: `Cluster ${cluster} ${match}: ${members.length - down.length} of ${members.length} members healthy`,
     exit: healthExitCode(members),
     notes: [
       ...(done === 0 ? document.warnings : []),

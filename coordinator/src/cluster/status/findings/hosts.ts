@@ -11,8 +11,7 @@ import {
   taskAction,
 } from '@etcd-agent/protocol';
 import { checkLinkAdvice, checkMtuAdvice } from '../../../base/advice/advice.js';
-import { manualOrConvergeAdvice, suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
-import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { suggestedApplyCommand, suggestedReplaceCommand } from '../../../base/advice/apply-commands.js';
 import { reenrolAdvice } from '../../link/dial-error.js';
 import { type ClusterSummary, namesOf } from '../cluster-summary.js';
 import { hasHostFault, type NodeState } from '../node-states.js';
@@ -181,11 +180,8 @@ function describeUnresponsiveAgent(nodes: Nodes): Description {
 }
 
 function replaceHost(node: string): Actions {
-  const manual = reenrolAdvice(node, ' --replace');
-  const advice = manualOrConvergeAdvice(manual);
   return [
-    advice === manual
-      ? taskAction([], manual)
-      : commandAction(`${coordinator()} token ${node} --replace >/dev/null && ${advice}`),
+    commandAction(suggestedReplaceCommand()),
+    conditional('without ssh', taskAction([], reenrolAdvice(node, ' --replace'))),
   ];
 }

@@ -1,7 +1,14 @@
 /** Decides what the failed members mean for clients, and whether only a recovery can restore the quorum. */
 
 import { quorum } from '@etcd-agent/etcd';
-import { type Action, conditional, type MemberFinding, type Severity } from '@etcd-agent/protocol';
+import {
+  type Action,
+  commandAction,
+  conditional,
+  type MemberFinding,
+  type Severity,
+} from '@etcd-agent/protocol';
+import { suggestedReplaceCommand } from '../../../base/advice/apply-commands.js';
 import { type ClusterSummary, namesOf } from '../cluster-summary.js';
 import type { NodeState } from '../node-states.js';
 import { coordinatorAction } from './actions.js';
@@ -69,7 +76,16 @@ function removal({ nodes, record, quorum: { voters, healthy } }: ClusterSummary)
   const lost = nodes.filter((node) => isHostDown(node) && node.reachedBy.length === 0);
   if (lost.length === 0 || healthy < quorum(voters) || record?.adoption !== undefined) return [];
   const commands = lost.map(({ name }) => `member remove ${name}`);
-  return [conditional(ifLost(lost), coordinatorAction(commands, 'the cluster continues with fewer nodes'))];
+  return [
+    conditional(
+      ifLost(lost),
+      commandAction(suggestedReplaceCommand(), 'after reinstalling it, or with a new address in the file'),
+    ),
+    conditional(
+      'if no new host is ready soon',
+      coordinatorAction(commands, 'the cluster continues with fewer nodes'),
+    ),
+  ];
 }
 
 function ifLost(nodes: readonly NodeState[]): string {

@@ -10,7 +10,7 @@ import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { readEditedTopology } from '../../../cluster/record/bootstrapped-record.js';
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';
-import { claimBucketPrefix } from '../../../cluster/secrets/claim-prefix.js';
+import { claimBucketPrefix, refuseClaimedPrefix } from '../../../cluster/secrets/claim-prefix.js';
 import { offsiteFailure, readS3Credentials, readS3Destination } from '../../../cluster/secrets/s3-access.js';
 import { appendAuditEntry } from '../../../store/audit/audit.js';
 import {
@@ -130,7 +130,7 @@ async function reuseKey(
 export async function testBackupDestination(
   settings: S3Settings,
   cluster: string,
-  owner?: StateDir,
+  owner?: StateDir | 'newCluster',
 ): ReturnType<typeof readS3Destination> {
   const { Bucket, probeBucket } = await import('@etcd-agent/offsite');
   const destination = await readS3Destination(settings);
@@ -138,7 +138,8 @@ export async function testBackupDestination(
   const bucket = new Bucket(destination, credentials, { idleMs: 10_000, attempts: 2 });
   try {
     await probeBucket(bucket, cluster, 'coordinator', stateBackupPrefix(destination, cluster));
-    if (owner !== undefined) await claimBucketPrefix(owner, bucket, cluster);
+    if (owner === 'newCluster') await refuseClaimedPrefix(bucket, cluster);
+    else if (owner !== undefined) await claimBucketPrefix(owner, bucket, cluster);
   } catch (error) {
     throw offsiteFailure(error, 'cannot write to the bucket');
   }

@@ -103,6 +103,12 @@ export async function observeRemoval(
   const voter = pickVoter(connections.links, observation, node);
   if (entry === undefined)
     return { node, memberId: null, voter: voter?.nodeAddress.name ?? null, guards: [] };
+  if (observation.members?.length === 1)
+    throw new Failure({
+      exit: 'refused',
+      what: `cannot remove ${node}, because it is the last member`,
+      next: `${coordinator()} destroy   # stops the cluster, and keeps its data`,
+    });
   if (voter === undefined) throw noVoter(connections, observation);
   const { guards } = await remove(voter, entry.id, true);
   return { node, memberId: entry.id, voter: voter.nodeAddress.name, guards };

@@ -4,7 +4,7 @@
  */
 
 import { isOlderMinor, parseEtcdVersion, skipsMinor } from '@etcd-agent/etcd';
-import { observeUntil } from '@etcd-agent/platform';
+import { DialError, observeUntil } from '@etcd-agent/platform';
 import type {
   AgentMethods,
   HealStatus,
@@ -12,6 +12,7 @@ import type {
   RpcResult,
   SlownessDiagnosis,
 } from '@etcd-agent/protocol';
+import { hostReinstalledAdvice } from '../../../base/advice/advice.js';
 import { resendTopologyCommand } from '../../../base/advice/apply-commands.js';
 import { rerunToResumeAdvice } from '../../../base/advice/retry.js';
 import { rerunCommand } from '../../../base/advice/suggested-commands.js';
@@ -20,7 +21,7 @@ import { Failure } from '../../../base/failure.js';
 import { system } from '../../../base/system.js';
 import { withAgent, withAgents } from '../../../cluster/agents/query-agents.js';
 import { queryLatencies } from '../../../cluster/agents/query-latencies.js';
-import { isResponseLost } from '../../../cluster/link/dial-error.js';
+import { isNotEnrolled, isResponseLost } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { type Cluster, nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
@@ -113,7 +114,9 @@ async function observeNode(stateDir: string, node: string): Promise<Observed> {
   const record = await requireBootstrappedRecord(cluster);
   refuseIncompatibleEtcd(
     node,
-    await withAgent(cluster, nodeAddress, (link) => link.call('node.observe', {})),
+    await withAgent(cluster, nodeAddress, (link) => link.call('node.observe', {})).catch((error: unknown) => {
+      throw withLostHostAdvice(node, error);
+    }),
   );
   const replace = (dryRun: boolean) =>
     withAgent(cluster, nodeAddress, (link) =>
@@ -131,6 +134,17 @@ async function observeNode(stateDir: string, node: string): Promise<Observed> {
     status: () => withAgent(cluster, nodeAddress, (link) => link.call('heal.status', {})),
     request: () => replace(false),
   };
+}
+
+/** This command needs the node's agent, which a lost or reinstalled host does not have. */
+function withLostHostAdvice(node: string, error: unknown): unknown {
+  if (!(error instanceof Failure && error.cause instanceof DialError)) return error;
+  const advice = hostReinstalledAdvice(node);
+  const others = isNotEnrolled(error.cause) ? [] : [error.parts.next ?? []].flat();
+  const isGone = isNotEnrolled(error.cause) || ['connect', 'timeout'].includes(error.cause.stage);
+  return isGone
+    ? new Failure({ ...error.parts, next: [...others, advice].join('\n') }, { cause: error })
+    : error;
 }
 
 /** An agent that does not know every node counts too few healthy members, so its refusal would mislead. */

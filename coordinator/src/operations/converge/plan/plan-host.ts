@@ -31,6 +31,16 @@ export interface HostSetupPlan {
   readonly node: string;
   readonly probe: HostProbe;
   readonly steps: readonly AgentInstallStep[];
+  /** Set if the host takes the place of the node's lost host. */
+  readonly replaces?: true;
+  /** Why a host without an agent identity does not. Set only if the other changes can proceed without it. */
+  readonly notReplaced?: Failure;
+}
+
+/** Plans the steps that follow once the `replace` stage has issued a join token. Throws like `planHostSetup`. */
+export function planHostReplacement(facts: HostFacts): HostSetupPlan {
+  const desired = { ...facts.desired, tokenOut: { expiresAt: 'not issued yet', bound: false } };
+  return { ...planHostSetup({ ...facts, desired }), replaces: true };
 }
 
 /** Returns the steps for one host. Throws Failure if the host cannot be used. */

@@ -26,6 +26,7 @@ function plan(facts: Partial<ConvergeFacts>) {
   return planConvergeStages({
     target,
     desired,
+    removed: [],
     lifecycle: 'running',
     hosts: [],
     joining: [],
@@ -34,6 +35,15 @@ function plan(facts: Partial<ConvergeFacts>) {
   });
 }
 const names = (facts: Partial<ConvergeFacts>) => plan(facts).stages.map(({ name }) => name);
+
+it('marks a lost member before the topology changes, and a removed one only after the others have restarted', () => {
+  const hosts = [{ node: 'new', probe, steps: [{ kind: 'enable' }], replaces: true }] as const;
+  const lost = { hosts, joining: ['new'], settings: apply };
+  expect(names({ ...lost, lostMembers: ['new'] })).toEqual(['replace', 'apply', 'install', 'bootstrap']);
+  expect(names(lost)).toEqual(['apply', 'replace', 'install', 'bootstrap']);
+  expect(plan(lost).confirmation).toMatchObject({ nameWithYes: reading.topology.name });
+  expect(plan(everything).confirmation).not.toHaveProperty('nameWithYes');
+});
 
 it('finishes every change to the existing members before it adds a node', () => {
   expect(names(everything)).toEqual([

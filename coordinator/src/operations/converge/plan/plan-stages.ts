@@ -36,12 +36,16 @@ export interface ConvergeFacts {
   readonly target: Topology;
   /** The nodes in the file, except those whose member an operator has removed. */
   readonly desired: readonly NodeAddress[];
+  /** The other nodes in the file. */
+  readonly removed: readonly string[];
   readonly lifecycle: 'noState' | 'initialized' | 'running';
   readonly hosts: readonly HostSetupPlan[];
   /** The recovery file to write, if a backup key must be created or the file lacks the bucket. */
   readonly recoveryFile?: string | undefined;
   /** The nodes that `bootstrap` must start or add. */
   readonly joining: readonly string[];
+  /** The nodes among the replaced hosts whose previous member was not removed. */
+  readonly lostMembers?: readonly string[];
   readonly settings?: PlannedApply | undefined;
   /** The steps that rebuild the cluster at new addresses. */
   readonly readdress?: { readonly steps: readonly string[]; readonly isResumed: boolean } | undefined;
@@ -60,13 +64,14 @@ export type ConvergeStage = ChangeStage & {
   readonly nodes: readonly string[];
   readonly steps: readonly string[];
 } & (
-    | { readonly name: 'init' | 'update-agents' | 'upgrade' | 'install' | 'bootstrap' }
+    | { readonly name: 'init' | 'update-agents' | 'replace' | 'upgrade' | 'install' | 'bootstrap' }
     | { readonly name: 'backup-key'; readonly recoveryFile: string }
     | { readonly name: 'readdress'; readonly isResumed: boolean }
     | { readonly name: 'apply' | 'add-nodes'; readonly apply: PlannedApply }
   );
 
 export interface ConvergePlan extends StagedPlan<ConvergeStage> {
+  readonly removed: readonly string[];
   readonly warnings: readonly string[];
 }
 
@@ -77,6 +82,11 @@ export function planConvergeStages(facts: ConvergeFacts): ConvergePlan {
   const install = (name: 'update-agents' | 'install', isJoining: boolean) => {
     const work = hosts.filter(({ node, steps }) => steps.length > 0 && joining.includes(node) === isJoining);
     if (work.length > 0) stages.push({ name, ...buildInstallStage(work) });
+  };
+  const lost = hosts.filter(({ replaces }) => replaces).map(({ node }) => node);
+  const replace = (hasMember: boolean) => {
+    const nodes = lost.filter((node) => (facts.lostMembers ?? []).includes(node) === hasMember);
+    if (nodes.length > 0) stages.push(replaceStage(desired, nodes, hasMember));
   };
 
   if (lifecycle === 'noState')
@@ -94,6 +104,7 @@ export function planConvergeStages(facts: ConvergeFacts): ConvergePlan {
     stages.push({ name: 'backup-key', recoveryFile, nodes: [], steps, effects: [] });
   }
   install('update-agents', false);
+  replace(true);
   const upgrades = upgrade === undefined ? [] : [upgradeStage(upgrade)];
   if (facts.isUpgradeFirst === true) stages.push(...upgrades);
   if (settings !== undefined) stages.push(buildApplyStage('apply', settings));
@@ -101,6 +112,7 @@ export function planConvergeStages(facts: ConvergeFacts): ConvergePlan {
     stages.push({ name: 'readdress', nodes: all, ...readdress, effects: readdress.steps });
   if (facts.isUpgradeFirst !== true) stages.push(...upgrades);
   if (additions !== undefined) stages.push(buildApplyStage('add-nodes', additions));
+  replace(false);
   install('install', true);
   if (joining.length > 0 || facts.resumesBootstrap === true) stages.push(bootstrapStage(facts));
 
@@ -108,12 +120,15 @@ export function planConvergeStages(facts: ConvergeFacts): ConvergePlan {
   const outage = restarted === undefined ? '' : downtimeWarning({ length: membersDuringRestarts(facts) });
   const confirmation =
     readdress === undefined || readdress.isResumed
-      ? { question: `${outage}Apply this plan to ${target.name}?` }
+      ? {
+          question: `${outage}Apply this plan to ${target.name}?`,
+          ...(lost.length > 0 && { nameWithYes: target.name }),
+        }
       : {
           name: target.name,
           question: `${target.name} has no quorum. This stops all members and restarts the cluster at the new addresses.`,
         };
-  return { stages, confirmation, warnings: facts.warnings };
+  return { stages, confirmation, removed: facts.removed, warnings: facts.warnings };
 }
 
 /** A lower bound for the number of members while they restart. */
@@ -140,6 +155,21 @@ export function buildApplyStage(name: 'apply' | 'add-nodes', apply: PlannedApply
     steps: [...plan.changes.map(formatDifference), ...describeApplySteps(plan, request)],
     effects: describeApplyEffects(plan),
   };
+}
+
+function replaceStage(
+  desired: readonly NodeAddress[],
+  nodes: readonly string[],
+  hasMember: boolean,
+): ConvergeStage {
+  const steps = desired
+    .filter(({ name }) => nodes.includes(name))
+    .map(
+      ({ name, address }) =>
+        `${name}: the host at ${address} has no agent identity, so treat it as a new host`,
+    );
+  const consequence = `once it passes the checks, ${hasMember ? 'replace the previous member and ' : ''}revoke the previous host's certificates (irreversible)`;
+  return { name: 'replace', nodes, steps: [...steps, consequence], effects: [] };
 }
 
 function upgradeStage(upgrade: PlannedUpgrade): ConvergeStage {

@@ -10,6 +10,7 @@ import {
   installFromRepositoryScript,
   installScript,
   probeHostScript,
+  probeStorageScript,
   removeUploadDirScript,
 } from './scripts.js';
 import { type SshCall, type SshHost, type SshSettings, sshCall, sshScriptCall } from './ssh.js';
@@ -23,6 +24,7 @@ const installMsMax = 15 * 60_000;
 
 export interface HostSshCalls {
   probe(): SshCall;
+  probeStorage(directories: readonly string[]): SshCall;
   createUploadDir(): SshCall;
   copy(step: AgentInstallStep & { kind: 'copy' }, directory: string): SshCall;
   install(step: AgentInstallStep & { kind: 'install' }, directory: string): SshCall;
@@ -52,6 +54,7 @@ export function buildHostSshCalls(
   ) => sshScriptCall(host, settings, { text, msMax, words, before });
   return {
     probe: () => script(probeHostScript, observeMsMax),
+    probeStorage: (directories) => script(probeStorageScript, observeMsMax, directories, asRoot),
     createUploadDir: () => script(createUploadDirScript, shortMsMax, [tag]),
     // Unlike scp, this needs no sftp server and tolerates login output.
     copy: ({ file }, directory) =>

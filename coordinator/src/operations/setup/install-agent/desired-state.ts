@@ -11,7 +11,7 @@ import type { AgentInstallStep, DesiredHostState } from './plan/plan.js';
  * Lifetime of a join token. The token is normally used within a minute. Allowing an hour gives the operator time to
  * troubleshoot if the agent is unreachable.
  */
-const tokenMs = 60 * 60_000;
+export const installTokenMs = 60 * 60_000;
 /** An outstanding join token is reused only if it has at least this much time left before it expires. */
 const tokenLeftMsMin = 5 * 60_000;
 
@@ -55,7 +55,13 @@ export async function joinTokenFor(
   const out = which === 'out' ? await readJoinToken(state, nodeAddress.name) : undefined;
   if (out !== undefined) return encodeJoinToken(out.token);
   const { certificate } = await readAuthority(state, 'agent', new Date());
-  const { text, token } = await createJoinToken(state, topology.name, nodeAddress.name, certificate, tokenMs);
+  const { text, token } = await createJoinToken(
+    state,
+    topology.name,
+    nodeAddress.name,
+    certificate,
+    installTokenMs,
+  );
   await appendAuditEntry(state, {
     action: 'token',
     node: nodeAddress.name,

@@ -75,6 +75,18 @@ export async function probeHost(
   return { probe: reading.probe, output };
 }
 
+/** Returns the output of `probeStorageScript` for the node's directories. Throws Failure if the script fails. */
+export function probeStorage(
+  target: InstallTarget,
+  context: Pick<AgentInstallContext, 'settings' | 'signal'>,
+  { root }: HostProbe,
+): Promise<string> {
+  const { dataDir, walDir } = target.nodeAddress;
+  const calls = buildHostSshCalls(target.host, context.settings, '', root.kind === 'sudo');
+  const directories = walDir === undefined ? [dataDir] : [dataDir, walDir];
+  return call(target, context, calls.probeStorage(directories), 'failed to inspect the disks');
+}
+
 /** Runs the installation steps on one host. Errors are returned in the outcome rather than thrown. */
 export async function installAgentOnHost(
   target: InstallTarget,

@@ -1,7 +1,7 @@
 /**
  * Matches arguments that are safe to pass to the remote login shell. That shell is unknown, so only characters that
- * need no quoting in any shell are allowed. This does not restrict node names or other topology values, because they
- * are never passed as arguments.
+ * need no quoting in any shell are allowed. The only topology values among the arguments are paths, whose schema
+ * allows no other characters.
  */
 const plainWord = /^[A-Za-z0-9_./:=@%+,-]+$/;
 

@@ -51,6 +51,29 @@ probe_host </dev/null
 `;
 
 /**
+ * Looks for etcd data, and for disks that may hide it because they are not mounted. Prints `storage KEY VALUE` lines.
+ * Runs as root. Arguments: the data directory, and optionally the WAL directory.
+ */
+export const probeStorageScript = `probe_storage() {
+  for path in "$@" /var/lib/etcd-agent; do
+    directory=$(readlink -m "$path") || exit 1
+    while [ "$directory" != / ]; do
+      unit=$(systemd-escape --path --suffix=mount "$directory") || exit 1
+      if ! findmnt --mountpoint "$directory" >/dev/null &&
+        { findmnt --fstab --mountpoint "$directory" || systemctl cat -- "$unit"; } >/dev/null 2>&1; then
+        printf 'storage unmounted %s\\n' "$directory"
+      fi
+      directory=$(dirname "$directory")
+    done
+    if [ -L "$path" ] && [ ! -e "$path" ]; then printf 'storage unmounted %s\\n' "$(readlink -m "$path")"; fi
+  done
+  if [ -e "$1/member" ] || [ -L "$1/member" ]; then printf 'storage data %s\\n' "$1"; fi
+  printf 'storage end 1\\n'
+}
+probe_storage "$@" </dev/null
+`;
+
+/**
  * Creates a private upload directory and prints its path. The argument is a tag for the directory name; older
  * directories with the same tag are removed first.
  */

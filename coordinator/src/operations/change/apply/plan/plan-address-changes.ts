@@ -1,5 +1,6 @@
 /** Classifies and validates the address, port and name changes in an edited topology. */
 import { isAtLeast, minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
+import { suggestedReplaceCommand } from '../../../../base/advice/apply-commands.js';
 import { shellQuote } from '../../../../base/advice/shell-quote.js';
 import {
   coordinator,
@@ -75,7 +76,8 @@ export function planAddressChanges(
       what: `the agent on ${node} must be reachable at its new address: ${parts.what}`,
       next: [
         `assign the new address to ${node}, or correct the topology file; to change agentPort, update agent.yaml on the host first`,
-        `if the host was reinstalled: ${coordinator()} token ${node} --replace, then ${rerunCommand()}`,
+        `if the host was replaced: ${suggestedReplaceCommand()}`,
+        `without ssh: ${coordinator()} token ${node} --replace, then ${rerunCommand()}`,
       ].join('\n'),
     });
   }

@@ -65,7 +65,7 @@ export function refuseDisallowedChanges(
           what: `${file} changes settings that are immutable once the CAs have been created`,
           where,
           cause: 'init already created CAs and certificates from the previous name and pki settings',
-          next: `revert those settings in ${file}; or create a new state directory: coordinator --state NEWDIR init -f ${shellQuote(file)}`,
+          next: `revert those settings in ${file}; or start over: ${coordinator()} destroy`,
         }
       : {
           exit: 'refused',
@@ -76,6 +76,9 @@ export function refuseDisallowedChanges(
             `to see the current values: ${coordinator()} topology   # revert those settings in ${file}`,
             ...(others.some(({ path }) => path.endsWith('.dataDir'))
               ? [`to change a data directory, follow ${nodeRecipes.rename}`]
+              : []),
+            ...(others.some(({ path }) => path === 'name')
+              ? [`to start over under another name: ${coordinator()} destroy`]
               : []),
           ].join('\n'),
         },

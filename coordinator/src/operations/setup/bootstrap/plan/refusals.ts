@@ -209,6 +209,6 @@ function liveClusterResetRefusal(why: string): BootstrapRefusal {
   return {
     node: undefined,
     what: `${why}: --reset would destroy a live cluster`,
-    next: 'stop etcd on every node, move the data directories aside manually, then create a new state directory: coordinator --state NEWDIR init -f cluster.yaml',
+    next: `to start over anyway: ${coordinator()} destroy`,
   };
 }

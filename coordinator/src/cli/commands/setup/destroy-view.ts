@@ -1,0 +1,138 @@
+/** Reports where the files of a destroyed cluster are, and how to restore or delete them. */
+import type { DestroyedNode } from '@etcd-agent/protocol';
+import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { coordinatorExecutable } from '../../../base/advice/user-shell.js';
+import { sudoUser } from '../../../base/sudo.js';
+import type { CommandView } from '../../../base/view.js';
+import { type Destruction, movedStatePath } from '../../../store/state/destruction.js';
+
+type MovedFiles = DestroyedNode & { readonly node: string; readonly address: string };
+
+export function destroyedView(destruction: Destruction, stateDir: string): CommandView {
+  const { cluster, mark, nodes, recoveryFile = null, bucket = null } = destruction;
+  const state = movedStatePath(stateDir, mark);
+  const hosts = nodes.flatMap((each) => (each.status === 'destroyed' ? [{ ...each, ...each.moved }] : []));
+  const missed = nodes.filter(({ status }) => status === 'missed').map(({ node }) => node);
+  const locations = [
+    ...nodes.flatMap((each) =>
+      each.status === 'destroyed'
+        ? section(`On ${hostLabel(each)}:`, pathLines(labelledPaths(each.moved)))
+        : [`${each.node} was ${each.status === 'missed' ? 'missed' : 'left unchanged'}: ${each.why}`],
+    ),
+    ...section('On this host:', pathLines({ state, 'recovery file': recoveryFile })),
+  ];
+  const localFiles = removeCommand([state, recoveryFile]);
+  const deletion = [
+    ...hosts.map(
+      ({ data, wal, snapshots, state: own, ...host }) =>
+        `on ${hostLabel(host)}: ${removeCommand([data, wal, snapshots, own])}`,
+    ),
+    `here${missed.length > 0 ? ', after the last host' : ''}: ${localFiles}`,
+  ];
+  // A later run uses the moved state, but a restore needs the directory of the new cluster.
+  const restore = state === stateDir ? coordinatorExecutable : coordinator();
+  const notes: OutputNote[] = [
+    ...restoreLines(hosts, restore),
+    ...(bucket === null ? [] : bucketLines(bucket, recoveryFile, restore)),
+    ...section(`To delete the files permanently, run as root:`, deletion),
+    ...(missed.length === 0 ? [] : missedNotes(missed, state)),
+  ];
+  return {
+    document: {
+      kind: 'Destroy',
+      cluster,
+      outcome: missed.length === 0 ? 'done' : 'incomplete',
+      nodes: nodes.map(({ node, address, status, ...rest }) => ({
+        node,
+        address,
+        status,
+        why: 'why' in rest ? rest.why : null,
+        moved: 'moved' in rest ? rest.moved : null,
+      })),
+      state,
+      recoveryFile,
+      bucket,
+    },
+    table: [
+      `Cluster ${cluster} was destroyed${missed.length === 0 ? '' : `, except on ${missed.join(', ')}`}. No data was deleted.`,
+      ...locations,
+    ].join('\n'),
+    exit: missed.length === 0 ? 'ok' : 'degraded',
+    notes,
+  };
+}
+
+/** A later cluster may give the node's name to another host. */
+function hostLabel({ node, address }: Pick<MovedFiles, 'node' | 'address'>): string {
+  return `${node} (${address})`;
+}
+
+function labelledPaths({ data, wal, snapshots, sharedSnapshots, state }: DestroyedNode) {
+  return { data, WAL: wal, snapshots, 'snapshots, not moved': sharedSnapshots, 'agent state': state };
+}
+
+function pathLines(paths: Readonly<Record<string, string | null>>): string[] {
+  return Object.entries(paths).flatMap(([label, path]) => (path === null ? [] : [`${label}: ${path}`]));
+}
+
+function section(heading: string, lines: readonly string[]): string[] {
+  return [heading, ...lines.map((line) => `  ${line}`)];
+}
+
+function removeCommand(paths: readonly (string | null)[]): string {
+  return `rm -r ${paths.flatMap((path) => (path === null ? [] : [shellQuote(path)])).join(' ')}`;
+}
+
+function restoreLines(hosts: readonly MovedFiles[], command: string): string[] {
+  const [newest] = hosts
+    .flatMap(({ address, newestSnapshot }) =>
+      newestSnapshot === null ? [] : [{ address, ...newestSnapshot }],
+    )
+    .sort((a, b) => b.at.localeCompare(a.at));
+  const copies = hosts.flatMap(({ node, address, data }) =>
+    data === null ? [] : [{ address, data, directory: `old-${node}` }],
+  );
+  const fromSnapshot = newest && [
+    `(umask 077; ${remoteCommand(newest.address, `cat ${shellQuote(newest.path)}`)} > old.db)`,
+    `${command} restore old.db`,
+  ];
+  const fromData = [
+    ...copies.map(
+      ({ address, data, directory }) =>
+        `mkdir -m 700 ${directory} && ${remoteCommand(address, `tar -C ${shellQuote(data)} -ch member/snap member/wal`)} | tar -x -C ${directory}`,
+    ),
+    `${command} snapshot save final.db ${copies.map(({ directory }) => `--data-dir ${directory}`).join(' ')}`,
+    `${command} restore final.db`,
+  ];
+  return [
+    ...(fromSnapshot
+      ? section(`To restore the snapshot of ${newest.at} into a new cluster:`, fromSnapshot)
+      : []),
+    ...(copies.length > 0 ? section('To restore the final data into a new cluster:', fromData) : []),
+  ];
+}
+
+/** Only root can read the files. An operator who has logged in as root here is assumed to be root on the hosts too. */
+function remoteCommand(address: string, command: string): string {
+  const isRoot = process.getuid?.() === 0 && sudoUser() === undefined;
+  return `ssh ${address} ${shellQuote(isRoot ? command : `sudo ${command}`)}`;
+}
+
+function bucketLines(bucket: string, recoveryFile: string | null, command: string): string[] {
+  const file = recoveryFile === null ? 'FILE' : shellQuote(recoveryFile);
+  return [
+    ...section(`The backups in ${bucket} were left unchanged. To rebuild this cluster from them:`, [
+      `${command} rebuild --recovery-file ${file} --credentials-file FILE --package etcd-agent_*.deb`,
+    ]),
+    'A new cluster with the same name needs another snapshots.s3.prefix in its topology file.',
+  ];
+}
+
+function missedNotes(missed: readonly string[], state: string): OutputNote[] {
+  return [
+    `warning: etcd on ${missed.join(', ')} may still serve the old clients`,
+    nextStep(`${coordinatorExecutable} --state ${shellQuote(state)} destroy   # once the agent is reachable`),
+  ];
+}

@@ -1,0 +1,67 @@
+/** Decides which hosts `coordinator destroy` changes, leaves alone or misses. */
+import type { Destruction, NodeOutcome } from '../../../store/state/destruction.js';
+
+export interface DestroyNodeFacts {
+  readonly node: string;
+  readonly address: string;
+  /** The certificate of the node's latest enrolment. Undefined if this state directory has never enrolled it. */
+  readonly certificateSha256: string | undefined;
+  readonly agent:
+    | { readonly kind: 'connected' }
+    /** The agent responds, but has no identity. */
+    | { readonly kind: 'notEnrolled'; readonly isEtcdListening: boolean }
+    | { readonly kind: 'failed'; readonly why: string };
+}
+
+export interface DestroyPlan {
+  /** The nodes whose agents present this cluster's identity. */
+  readonly targets: readonly string[];
+  readonly others: readonly NodeOutcome[];
+}
+
+export function planDestroy(
+  nodes: readonly DestroyNodeFacts[],
+  earlier: Destruction | undefined,
+): DestroyPlan {
+  const isTarget = ({ agent }: DestroyNodeFacts) => agent.kind === 'connected';
+  return {
+    targets: nodes.filter(isTarget).map(({ node }) => node),
+    others: nodes.filter((facts) => !isTarget(facts)).map((facts) => outcomeWithoutAgent(facts, earlier)),
+  };
+}
+
+function outcomeWithoutAgent(
+  { node, address, certificateSha256, agent }: DestroyNodeFacts,
+  earlier: Destruction | undefined,
+): NodeOutcome {
+  const previous = earlier?.nodes.find((each) => each.node === node);
+  // These hosts may belong to a new cluster by now.
+  if (previous?.status === 'destroyed' && previous.certificateSha256 === certificateSha256) return previous;
+  if (previous?.status === 'untouched' && agent.kind === 'failed') return previous;
+  if (certificateSha256 === undefined)
+    return { node, address, status: 'untouched', why: 'it was never enrolled' };
+  if (agent.kind === 'failed') return { node, address, status: 'missed', why: agent.why };
+  return agent.kind === 'notEnrolled' && agent.isEtcdListening
+    ? { node, address, status: 'missed', why: "its agent is not enrolled, but etcd's client port is open" }
+    : { node, address, status: 'untouched', why: 'its agent is no longer enrolled' };
+}
+
+export function describeDestroySteps(
+  { targets, others }: DestroyPlan,
+  local: { readonly stateDir: string | undefined; readonly recoveryFile: string | undefined },
+): string[] {
+  const nodes = targets.join(', ');
+  const onHosts = [
+    `stop and disable etcd on ${nodes}`,
+    `move the data and the snapshots aside on ${nodes}`,
+    `un-enrol the agents on ${nodes}`,
+  ];
+  const missed = others.filter(({ status }) => status === 'missed').map(({ node }) => node);
+  const steps = [
+    ...(targets.length === 0 ? [] : onHosts),
+    ...(local.recoveryFile === undefined ? [] : [`rename the recovery file ${local.recoveryFile}`]),
+    ...(local.stateDir === undefined ? [] : [`move the contents of ${local.stateDir} aside`]),
+  ];
+  if (steps.length === 0 || missed.length === 0) return steps;
+  return [`skip ${missed.join(', ')}, where etcd may keep serving`, ...steps];
+}

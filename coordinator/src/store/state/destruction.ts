@@ -1,0 +1,68 @@
+/** Records the progress of `coordinator destroy`, and finally moves the state directory's contents aside. */
+import { basename, join } from 'node:path';
+import { destroyedNodeSchema, destroyMarkSchema, nameSchema, sha256Schema } from '@etcd-agent/protocol';
+import * as z from 'zod';
+import { localDisk } from '../../base/local-disk.js';
+import { destructionFile, isAuxiliaryFile } from './leftovers.js';
+import { StateDir } from './state-dir.js';
+
+const nodeSchema = z.object({ node: nameSchema, address: z.string() });
+
+const nodeOutcomeSchema = z.discriminatedUnion('status', [
+  /** `certificateSha256` identifies the enrolment, because an operator can add the node again after an interruption. */
+  nodeSchema.extend({
+    status: z.literal('destroyed'),
+    certificateSha256: sha256Schema,
+    moved: destroyedNodeSchema,
+  }),
+  nodeSchema.extend({ status: z.enum(['untouched', 'missed']), why: z.string() }),
+]);
+export type NodeOutcome = z.infer<typeof nodeOutcomeSchema>;
+
+export const destructionSchema = z.object({
+  cluster: nameSchema,
+  mark: destroyMarkSchema,
+  nodes: z.array(nodeOutcomeSchema),
+  /** The recovery file's new path. */
+  recoveryFile: z.string().optional(),
+  /** The location of the backups in S3. */
+  bucket: z.string().optional(),
+});
+export type Destruction = z.infer<typeof destructionSchema>;
+
+export function readDestruction(state: StateDir): Promise<Destruction | undefined> {
+  return state.json(destructionSchema, destructionFile);
+}
+
+export function saveDestruction(state: StateDir, destruction: Destruction): Promise<void> {
+  return state.writeJson(destruction, destructionFile);
+}
+
+/** Whether `moveStateAside` was interrupted. Such a directory is no longer a state directory. */
+export async function isPartlyMoved(path: string): Promise<boolean> {
+  const has = async (name: string) => (await localDisk.files.stat(join(path, name))).kind;
+  return (await has(destructionFile)) === 'file' && (await has('cluster.yaml')) === 'missing';
+}
+
+/** Returns the directory that holds the state after `moveStateAside`. A directory that was already moved stays. */
+export function movedStatePath(path: string, mark: string): string {
+  return basename(path) === mark ? path : join(path, mark);
+}
+
+/**
+ * Moves the state into a subdirectory, which also works for a mount point. The topology goes first, so that no other
+ * command uses the remainder. The record goes last, so that an interrupted move can be resumed.
+ */
+export async function moveStateAside(path: string): Promise<Destruction> {
+  const state = StateDir.unchecked(path);
+  return state.whileLocked('coordinator destroy', async () => {
+    const destruction = (await readDestruction(state))!;
+    const { mark } = destruction;
+    if (movedStatePath(path, mark) === path) return destruction;
+    await state.makeDirectory(mark);
+    const rank = (name: string) => Number(name === destructionFile) - Number(name === 'cluster.yaml');
+    const names = (await state.names()).filter((name) => !isAuxiliaryFile(name));
+    for (const name of names.sort((a, b) => rank(a) - rank(b))) await state.move([name], [mark, name]);
+    return destruction;
+  });
+}
