@@ -42,8 +42,9 @@ function defineTests(lab: Lab): void {
     const terminal = `script -qefc 'NO_COLOR=1 bash ${home}/typed.sh' /dev/null`;
     const options = { input: `${answer}\n`, timeoutMs: commandMsMax };
     const { code, stdout } = await host.runWith(options, 'runuser', '-l', sudoUser, '-c', terminal);
-    const output = stripVTControlCharacters(stdout).replaceAll('\r', '');
-    if (process.env.SHOW) process.stderr.write(`$ ${command}\n${output}\n`);
+    const output = stripVTControlCharacters(stdout)
+      .replaceAll('\r', '')
+      .replaceAll(new RegExp(`^${answer}\n`, 'gm'), '');
     expect(code, output).toBe(exitCode);
     return output;
   }

@@ -217,7 +217,7 @@ describe('apply with an edited topology', () => {
       6,
       /immutable once the CAs have been created; nothing was changed$/m,
       /^ {2}where: name: "test" -> "other"$/m,
-      /--state NEWDIR init -f/,
+      /start over: .* destroy/,
     );
     expect(storedTopology()).toBe(before);
   });

@@ -53,7 +53,6 @@ const tested = new Set([
   'adopt finish',
   // test/hosts/lost-coordinator-host.test.ts.
   'state import /var/lib/etcd-agent/coordinator.state --recovery-file recovery.txt',
-  'token etcd0 --replace > /dev/null',
   // test/hosts/lost-coordinator.test.ts.
   'apply -f cluster.adopted.yaml --converge',
   'certs client NAME',

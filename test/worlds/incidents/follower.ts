@@ -21,7 +21,7 @@ export interface Goal {
   /** `action` is what the operator would do next. */
   isReached(status: View, action: Action | undefined): Promise<boolean> | boolean;
   readonly repairs?: readonly Repair[];
-  /** Matches the condition of the alternative that applies. */
+  /** Matches the condition of the alternative that applies. The last match counts, because it is the most specific. */
   readonly alternative?: RegExp | undefined;
   /** Completes a command before it is pasted, for example with a file name. */
   readonly fillIn: (command: string) => string;
@@ -126,7 +126,7 @@ export class ActionFollower {
 }
 
 function chooseAction({ action, alternatives }: Problem, applies: RegExp | undefined): Action {
-  return alternatives.find(({ condition }) => applies?.test(condition ?? '')) ?? action;
+  return alternatives.findLast(({ condition }) => applies?.test(condition ?? '')) ?? action;
 }
 
 function asksFor({ kind, hosts, text }: Action, repair: Repair): boolean {

@@ -95,6 +95,7 @@ export const hostIncidents: readonly Incident<LoopbackSite>[] = [
   {
     name: 'host-reinstalled',
     expected: degraded('hostReinstalled', 'etcd2'),
+    alternative: /without ssh/,
     open: defaultCluster,
     async stage(site) {
       const { etcd2 } = site;

@@ -82,7 +82,7 @@ function removal({ nodes, record, quorum: { voters, healthy } }: ClusterSummary)
       commandAction(suggestedReplaceCommand(), 'after reinstalling it, or with a new address in the file'),
     ),
     conditional(
-      'if no new host is ready soon',
+      `${ifLost(lost)} and no new one is ready`,
       coordinatorAction(commands, 'the cluster continues with fewer nodes'),
     ),
   ];
