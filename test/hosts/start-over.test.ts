@@ -67,15 +67,13 @@ function defineTests(lab: Lab): void {
     host.write('/etc/hosts', `127.0.0.1 localhost\n${lines.join('')}`);
   }
 
-  /** Lets the user and root log in on every running host, by name and by address. */
+  /** Lets root log in on every running host, by name and by address. */
   async function setUpSsh(): Promise<void> {
     await first.sh('rm -f /root/.ssh/id_ed25519* /root/.ssh/known_hosts');
     await prepareOperatorHost(lab, first);
     for (const { name, address } of lab.hosts)
       await first.must('sed', '-i', `s/^${address} /${name},&/`, '/root/.ssh/known_hosts');
-    const share = `cp -rT /root/.ssh ${home}/.ssh && chown -R ${sudoUser}: ${home}`;
     await first.sh(`cp /root/*.deb ${home}`);
-    for (const host of lab.hosts.filter(({ isRunning }) => isRunning)) await host.sh(share);
   }
 
   /** Applies the printed corrections of /etc/hosts, and returns the command's output after them. */

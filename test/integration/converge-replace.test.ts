@@ -152,6 +152,15 @@ test('a removed node whose agent still runs stays removed, and the result says s
   expect(diagnosis).toMatchObject([{ action: { text: expect.stringContaining('member replace etcd2') } }]);
 });
 
+test('if a removed node has an unusable host, a script that asks for replacements exits with 3', async () => {
+  await powerOff(lost);
+  await expectNotReplaced('is enrolled as etcd2 in a cluster named test');
+  await reinstall(lost);
+  await expectNotReplaced('--yes --confirm test', 0, ['--yes']);
+  mkdirSync(join(lost.dataDir, 'member'), { recursive: true });
+  await expectNotReplaced('contains etcd data');
+});
+
 test('a removed member is replaced at a new address, after the others have restarted with a new setting', async () => {
   await reinstall(lost, '127.0.0.3');
   cluster.writeTopology(topologyText().replace('etcd: {', 'etcd: { snapshotCount: 5000,'));

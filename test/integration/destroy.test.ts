@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { clusterForTest, expectExit, fingerprintDirectory, type TestCluster } from '../support/index.js';
 import { mockSsh } from '../support/mock-ssh.js';
+import { startProgram } from '../support/programs.js';
 import type { TestNode } from '../support/test-node.js';
 import { waitFor } from '../support/wait.js';
 import { needs } from '../tools/needs.js';
@@ -85,30 +86,56 @@ test('without a quorum, a missed host cannot disturb the new cluster, and is des
   await cluster.must(['status']);
 });
 
-test('an interrupted destroy blocks apply, and is resumed', async () => {
+test('an interrupted destroy blocks apply, is resumed with the same result, and leaves other files in place', async () => {
   const cluster = await runningCluster({ nodes: 1 });
-  const { state } = await destroy(cluster);
+  writeFileSync(join(cluster.stateDir, 'notes.txt'), '');
+  const { state, nodes } = await destroy(cluster);
   await restartAgents(cluster.nodes);
   const names = readdirSync(state);
   const record = join(cluster.stateDir, 'destruction.json');
   const moveBack = (some: readonly string[]) => {
     for (const name of some) renameSync(join(state, name), join(cluster.stateDir, name));
   };
-  const expectResumed = async (status: string) => {
+  const expectResumed = async () => {
     const apply = ['apply', '-f', cluster.topologyFile, '--converge', '--yes'];
     expectExit(await cluster.coordinator(apply), 6, / destroy\b/);
-    expect(await destroy(cluster)).toMatchObject({ state, statuses: [status] });
+    expect(await destroy(cluster)).toMatchObject({ state, nodes });
     expect(readdirSync(state)).toEqual(names);
   };
 
   // During the move of the state directory.
   moveBack(['destruction.json', 'nodes']);
-  await expectResumed('destroyed');
-  // Before the agent's response was recorded.
+  await expectResumed();
+  // Before the response to the un-enrolment was recorded.
   moveBack(names);
-  writeFileSync(record, JSON.stringify({ ...JSON.parse(readFileSync(record, 'utf8')), nodes: [] }));
-  await expectResumed('untouched');
+  writeFileSync(record, readFileSync(record, 'utf8').replace('"destroyed"', '"missed"'));
+  await expectResumed();
+  expectExit(
+    await cluster.coordinator(['status']),
+    2,
+    'its cluster was destroyed',
+    `--state ${state} destroy`,
+  );
+  expect(readdirSync(cluster.stateDir).filter((name) => !/^(lock\.|destroyed-)/.test(name))).toEqual([
+    'notes.txt',
+  ]);
   await createAgain(cluster);
+});
+
+test('the plan lists a connected client and a running Patroni before its steps', async () => {
+  const cluster = await runningCluster({ nodes: 1 });
+  const lease = (await cluster.etcdctl(['lease', 'grant', '600'])).stdout.split(' ')[1];
+  const registration = '{"api_url":"","conn_url":""}';
+  expectExit(await cluster.etcdctl(['put', '/service/db/members/pg1', registration, `--lease=${lease}`]), 0);
+  const client = startProgram(cluster.binaries.etcdctl, ['watch', '/old'], {
+    env: await cluster.etcdctlVariables(),
+  });
+  onTestFinished(() => client.kill('SIGKILL'));
+  await expect
+    .poll(async () => (await cluster.must(['destroy', '--dry-run'])).stdout, { timeout: 60_000 })
+    .toMatch(
+      /^warning: 127.0.0.1 is connected to etcd0.*\nwarning: Patroni is running in \/service\/db\/\nDestroy/,
+    );
 });
 
 test('an unfinished adoption is refused', async () => {

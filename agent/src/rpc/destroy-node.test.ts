@@ -1,13 +1,13 @@
 /** Tests the agent's part of `coordinator destroy`. */
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
 import type { StoredIdentity } from '../host/state/store.js';
-import { finishUnenrolment } from '../host/state/unenrol.js';
+import { beginUnenrolment, finishUnenrolment } from '../host/state/unenrol.js';
 import { recordDataDir } from '../member/data/data-dir.js';
 import { FakeNode, readFile, writeFile } from '../member/testing/fake-node.js';
 import { startReconciler } from '../reconciler/reconciler.js';
-import { checkDestroy, destroyNode } from './destroy-node.js';
+import { checkDestroy, destroyNode, findMissingData } from './destroy-node.js';
 
 const mark = 'destroyed-2027-01-01T000000Z';
 let node: FakeNode;
@@ -29,11 +29,11 @@ async function destroy() {
   return destroyNode({ host: node.host, reconciler, archiver: { whileStopped: (change) => change() } }, mark);
 }
 
-it('moves the data, the identity and the copy of the state aside, and a repeated call reports the same paths', async () => {
+it('moves the data and the copy of the state aside, and a repeated call reports the same paths', async () => {
   writeFile(node.paths.stateCopy);
   const moved = await destroy();
   expect([node.service, readFile(join(moved.data!, 'member/snap/db'))]).toEqual(['inactive', 'keys']);
-  expect(readdirSync(moved.state)).toEqual(['coordinator.state', 'identity.json']);
+  expect(readdirSync(moved.state)).toEqual(['coordinator.state']);
   expect(await destroy()).toEqual(moved);
 });
 
@@ -44,6 +44,8 @@ it("the next process finishes the un-enrolment, and keeps a new token and other 
   ];
   for (const path of foreign) writeFile(path);
   await destroy();
+  await beginUnenrolment(node.host, mark);
+  expect(existsSync(node.paths.identity)).toBe(false);
   writeFile(node.paths.joinToken);
   expect(await finishUnenrolment(node.host)).toBe(true);
   expect(readdirSync(node.paths.stateDir).filter((name) => !name.startsWith('data'))).toEqual([
@@ -58,6 +60,13 @@ it("the next process finishes the un-enrolment, and keeps a new token and other 
 it("leaves another cluster's data in place", async () => {
   await node.host.store.saveSpec({ ...node.spec, cluster: { ...node.spec.cluster, clusterId: 'abcdef' } });
   expect([(await destroy()).data, readFile(node.database)]).toEqual([null, 'keys']);
+});
+
+it('reports a data directory that has lost its member, but not one whose member it has moved', async () => {
+  const { data } = await destroy();
+  expect(await findMissingData(node.host, mark)).toBeNull();
+  rmSync(data!, { recursive: true });
+  expect(await findMissingData(node.host, mark)).toBe(node.spec.etcd.dataDir);
 });
 
 it('refuses if the agent has lost the spec of a member that may still run', async () => {

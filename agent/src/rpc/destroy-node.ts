@@ -1,13 +1,13 @@
-/** This node's part of `coordinator destroy`. It retires the node, and moves its data, snapshots and identity aside. */
+/** This node's part of `coordinator destroy`. It retires the node, and moves its data and snapshots aside. */
 import { join, resolve } from 'node:path';
 import { type DestroyedNode, Fault, type MemberSpec } from '@etcd-agent/protocol';
 import type { Archiver } from '../backup/history/archiver.js';
 import { SnapshotStore } from '../backup/snapshots/snapshot-store.js';
 import { awaitsCoordinatorTakeover } from '../certificates/replaced-coordinator.js';
 import type { AgentHost } from '../host/agent-host.js';
-import { retiredMember } from '../host/state/retirement.js';
+import { retiredByDestroy, retiredMember } from '../host/state/retirement.js';
 import type { StoredIdentity } from '../host/state/store.js';
-import { beginUnenrolment, moveAside } from '../host/state/unenrol.js';
+import { moveAside } from '../host/state/unenrol.js';
 import { effectiveSpec } from '../member/config/effective-spec.js';
 import { classifyDataDir } from '../member/data/data-dir.js';
 import { findQuarantine, moveToQuarantine, quarantineBlocker } from '../member/data/quarantine-data.js';
@@ -45,7 +45,23 @@ export async function checkDestroy(host: AgentHost, identity: StoredIdentity): P
   if (blocker) throw new Fault('refused', blocker);
 }
 
-/** The identity moves last, so the coordinator can repeat an interrupted call. The agent must exit afterward. */
+/** Returns the data directory if the member is neither in it nor moved aside, as with an unmounted disk. */
+export async function findMissingData(host: AgentHost, mark: string): Promise<string | null> {
+  const spec = await memberOf(host);
+  if (spec === undefined || (await host.store.dataDirRecord())?.stage !== 'begun') return null;
+  const { dataDir } = spec.etcd;
+  const isFound =
+    (await host.files.exists(join(dataDir, 'member'))) || (await findQuarantine(host, spec, mark)) !== null;
+  return isFound ? null : dataDir;
+}
+
+/** The caller must hold the agent's mutex. */
+export async function refuseConfiguredNode({ store }: AgentHost): Promise<void> {
+  if ((await store.spec()) !== undefined)
+    throw new Fault('refused', 'another coordinator has just configured this node again');
+}
+
+/** The agent keeps its identity, so the coordinator can repeat the call until it has recorded the result. */
 export async function destroyNode(
   { host, reconciler, archiver }: LocalNode,
   mark: string,
@@ -53,23 +69,20 @@ export async function destroyNode(
   const { files, paths } = host;
   // A retirement would delete this copy.
   await moveAside(files, paths.stateDir, (name) => stateCopyName.test(name), mark);
-  await reconciler.retire('coordinator destroy', Number.MAX_SAFE_INTEGER);
+  await reconciler.retire(retiredByDestroy, Number.MAX_SAFE_INTEGER);
   const backups = await archiver.whileStopped(() => moveSnapshots(host, mark));
   return reconciler.mutex.run(async () => {
-    if ((await host.store.spec()) !== undefined)
-      throw new Fault('refused', 'another coordinator has just configured this node again');
+    await refuseConfiguredNode(host);
     const spec = await memberOf(host);
     const data = spec === undefined ? null : await moveData(host, spec, mark);
     const sharedDir = spec?.snapshots?.dir;
-    const result = {
+    return {
       data,
       wal: (data && (await walParentDirOf(files, data))) ?? null,
       ...backups,
       sharedSnapshots: sharedDir && resolve(sharedDir) !== resolve(paths.snapshotsDir) ? sharedDir : null,
       state: join(paths.stateDir, mark),
     };
-    await beginUnenrolment(host, mark);
-    return result;
   });
 }
 

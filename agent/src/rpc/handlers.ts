@@ -21,6 +21,7 @@ import { securityFacts } from '../checks/preflight/security-facts.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { convertHostErrors } from '../host/host-faults.js';
 import type { StoredIdentity } from '../host/state/store.js';
+import { beginUnenrolment } from '../host/state/unenrol.js';
 import { effectiveSpec } from '../member/config/effective-spec.js';
 import { installConf } from '../member/config/etcd-files.js';
 import { classifyDataDir } from '../member/data/data-dir.js';
@@ -34,7 +35,7 @@ import { prepareReturn } from '../reconciler/retirement/retire.js';
 import { beginSettingsTrial } from '../reconciler/rollback/begin-trial.js';
 import { unlessStalled } from '../report/stalled-disk/unless-stalled.js';
 import type { RpcCallContext } from './call-context.js';
-import { checkDestroy, destroyNode } from './destroy-node.js';
+import { checkDestroy, destroyNode, findMissingData, refuseConfiguredNode } from './destroy-node.js';
 import { adoptHandlers } from './handlers/adopt-handlers.js';
 import { certificateHandlers } from './handlers/certificate-handlers.js';
 import { drainHandlers } from './handlers/drain-handlers.js';
@@ -87,14 +88,22 @@ const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
     return {};
   },
 
-  async 'node.destroy'({ mark, dryRun }, { host, identity, reconciler, keyHistory, onUnenrolled }) {
+  async 'node.destroy'({ mark, dryRun }, { host, identity, reconciler, keyHistory }) {
     await checkDestroy(host, identity);
-    if (dryRun) return { moved: null };
+    const missingData = await findMissingData(host, mark);
+    if (dryRun) return { missingData, moved: null };
     const moved = await destroyNode({ host, reconciler, archiver: keyHistory.archiver }, mark);
-    host.log.warn(moved, 'the cluster was destroyed; its files were moved aside');
-    onUnenrolled();
-    return { moved };
+    host.log.warn(moved, 'the cluster is being destroyed; its files were moved aside');
+    return { missingData, moved };
   },
+
+  'node.unenrol': ({ mark }, { host, reconciler: { mutex }, onUnenrolled }) =>
+    mutex.run(async () => {
+      await refuseConfiguredNode(host);
+      await beginUnenrolment(host, mark);
+      onUnenrolled();
+      return {};
+    }),
 
   'preflight.begin': (params, context) =>
     context.snapshotDirectory.including(params.snapshots?.dir, () =>

@@ -68,7 +68,7 @@ export const capabilityLevels = {
   /** `peer.lastQuorum`. */
   lastQuorum: 14,
 
-  /** `node.destroy`. */
+  /** `node.destroy` and `node.unenrol`. */
   destroy: 15,
   /** `peer.drain` and the other methods of `etcd-agent drain`. */
   drain: 15,

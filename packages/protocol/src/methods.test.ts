@@ -21,6 +21,7 @@ describe("the agent's RPC methods", () => {
       'node.dependents': 'coordinator',
       'node.destroy': 'coordinator',
       'node.retire': 'coordinator',
+      'node.unenrol': 'coordinator',
       'preflight.begin': 'coordinator',
       'preflight.probe': 'coordinator',
       'dns.resolve': 'coordinator',

@@ -24,7 +24,7 @@ import {
   waitAction,
   wrongPeerUrlProblem,
 } from '@etcd-agent/protocol';
-import { addAgainAdvice } from '../../host/state/retirement.js';
+import { retirementAdvice } from '../../host/state/retirement.js';
 import type { MemberProbe, StatusFacts } from './facts.js';
 import { type ClusterHealth, isMemberResponding, type MemberHealth } from './health.js';
 
@@ -135,7 +135,7 @@ function agentProblems(host: HostState): Problem[] {
             [],
             retirement === undefined
               ? `to add it again, run coordinator member replace ${nodes[0]}`
-              : addAgainAdvice,
+              : retirementAdvice(retirement),
           ),
         ],
       }),

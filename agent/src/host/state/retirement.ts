@@ -12,7 +12,16 @@ export const retirementSchema = z.strictObject({
 });
 export type Retirement = z.infer<typeof retirementSchema>;
 
-export const addAgainAdvice =
+/** The value of `by` from the start of a destruction until the un-enrolment. */
+export const retiredByDestroy = 'coordinator destroy';
+
+export function retirementAdvice({ by }: Pick<Retirement, 'by'>): string {
+  return by === retiredByDestroy
+    ? 'to finish, run the destroy command that the coordinator has printed'
+    : addAgainAdvice;
+}
+
+const addAgainAdvice =
   'to add it again, list it in the topology and run coordinator apply -f FILE --converge';
 
 export function retirementText({ at, by }: Pick<Retirement, 'at' | 'by'>): string {

@@ -8,9 +8,9 @@ import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { revokeBootPermit } from '../../host/state/boot-permit.js';
 import {
-  addAgainAdvice,
   type Retirement,
   retiredMember,
+  retirementAdvice,
   retirementText,
 } from '../../host/state/retirement.js';
 import { deleteStateCopy } from '../../host/state/state-copy.js';
@@ -43,7 +43,7 @@ export async function retireNode(host: AgentHost, by: string): Promise<Retiremen
 /** An operator or a dependent unit can start a disabled unit. Without a verdict, that start would wait for a timeout. */
 export async function refuseStart({ files, paths, clock }: AgentHost, retirement: Retirement): Promise<void> {
   if (!(await files.exists(join(paths.runDir, 'start-blocked')))) return;
-  const reason = `${retirementText(retirement)}; ${addAgainAdvice}`;
+  const reason = `${retirementText(retirement)}; ${retirementAdvice(retirement)}`;
   const text = startVerdictText({ kind: 'refuse', reason }, Math.round(clock.monotonicMs()));
   await files.writeAtomic(bootFilePaths(paths.diskVerified).verdict, text, { mode: 0o644, volatile: true });
 }

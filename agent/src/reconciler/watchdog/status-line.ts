@@ -5,7 +5,7 @@
 import type { MemberSpec, WaitReason } from '@etcd-agent/protocol';
 import type { HealAssessment } from '../../heal/assessment.js';
 import { lostSpecText } from '../../host/state/lost-spec.js';
-import { addAgainAdvice, type Retirement, retirementText } from '../../host/state/retirement.js';
+import { type Retirement, retirementAdvice, retirementText } from '../../host/state/retirement.js';
 import type { StoredIdentity } from '../../host/state/store.js';
 
 export interface StatusLineFacts {
@@ -40,7 +40,7 @@ export function statusLine(facts: StatusLineFacts): string {
     return 'not enrolled yet: waiting for a join token and a connection from the coordinator';
   const nodeLabel = `${identity.node} of ${identity.cluster}`;
   if (retirement !== undefined)
-    return `${nodeLabel}: retired: ${retirementText(retirement)}; ${addAgainAdvice}`;
+    return `${nodeLabel}: retired: ${retirementText(retirement)}; ${retirementAdvice(retirement)}`;
   if (isSpecLost) return `${nodeLabel}: ${lostSpecText}; run coordinator apply -f FILE`;
   if (assessment === undefined)
     return isSpecAbsent

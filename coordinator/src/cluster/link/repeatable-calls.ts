@@ -91,10 +91,11 @@ const rules: { readonly [M in keyof AgentMethods]: Rule<M> } = {
   'member.remove': unsafeUnlessDryRun,
   'member.replace': unsafeUnlessDryRun,
   'node.dependents': 'readOnly',
-  // After a success, the agent no longer accepts this coordinator.
-  'node.destroy': unsafeUnlessDryRun,
+  'node.destroy': 'idempotent',
   'node.observe': 'readOnly',
   'node.retire': 'idempotent',
+  // After a success, the agent no longer accepts this coordinator.
+  'node.unenrol': 'unsafe',
   'operation.look': 'readOnly',
   'operation.place': 'idempotent',
   'operation.putBack': 'idempotent',

@@ -12,7 +12,12 @@ import { desiredHostStateFor } from '../setup/install-agent/desired-state.js';
 import { hostFailure, probeHost, probeStorage } from '../setup/install-agent/install-host.js';
 import { agentResponds, observeLostMember } from './lost-host.js';
 import { type HostFacts, type HostSetupPlan, planHostReplacement, planHostSetup } from './plan/plan-host.js';
-import { hostBlocker, memberBlocker, unconfirmedBlocker } from './plan/plan-replacement.js';
+import {
+  enrolledHostFailure,
+  hostBlocker,
+  memberBlocker,
+  unconfirmedBlocker,
+} from './plan/plan-replacement.js';
 import type { ConvergeRequest, SshAccess } from './request.js';
 
 const connectMsMax = 2_000;
@@ -116,7 +121,11 @@ async function inspectHost(
   const { status } = probed.probe;
   const lacksIdentity =
     status.kind === 'absent' || (status.kind === 'known' && status.identity === undefined);
-  if (!mayBeLost || !lacksIdentity) return isOptional ? undefined : planHostSetup(facts);
+  if (!mayBeLost || !lacksIdentity) {
+    if (!isOptional) return planHostSetup(facts);
+    const notReplaced = isRemovedNode(stored, name) ? enrolledHostFailure(name, probed.probe) : undefined;
+    return notReplaced && { node: name, probe: probed.probe, steps: [], notReplaced };
+  }
   try {
     const plan = await inspectLostHost(target, request, stored!.cluster, facts, signal);
     return isOptional && !plan.replaces ? undefined : plan;

@@ -11,7 +11,7 @@ import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { openCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { refuseDuringRestore } from '../../cluster/record/unfinished-restore.js';
-import { readDestruction } from '../../store/state/destruction.js';
+import { refuseDestroyedCluster } from '../../store/state/destruction.js';
 import { leftoverStateFiles } from '../../store/state/leftovers.js';
 import { isDefaultStateDir } from '../../store/state/state-dir.js';
 import { findOtherAccountState } from '../../store/state/state-owner.js';
@@ -128,12 +128,7 @@ function absenceWarnings({ removed, hosts }: ConvergeFacts): string[] {
 async function readStored(stateDir: string): Promise<StoredCluster | undefined> {
   if ((await linuxFiles.stat(join(stateDir, 'cluster.yaml'))).kind === 'missing') return undefined;
   const cluster = await openCluster(stateDir);
-  if ((await readDestruction(cluster.state)) !== undefined)
-    throw new Failure({
-      exit: 'refused',
-      what: `the destruction of ${cluster.topology.name} has begun`,
-      next: `${coordinator()} destroy   # finishes it`,
-    });
+  await refuseDestroyedCluster(cluster.state);
   return { cluster, record: await readClusterRecord(cluster.state) };
 }
 

@@ -53,14 +53,15 @@ export function destroyChange(context: CommandContext): Change<DestroyObservatio
   };
 }
 
-/** Returns the record of the nodes that need no request. */
+/** Returns the record before any request. It keeps the paths that an interrupted run has recorded. */
 export function initialDestruction(
-  { others }: DestroyPlan,
+  { targets, others }: DestroyPlan,
   { cluster: { topology }, earlier, mark }: DestroyObservation,
 ): Destruction {
+  const begun = earlier?.nodes.filter(({ node }) => targets.includes(node)) ?? [];
   const s3 = topology.snapshots?.s3;
   const bucket = s3 && `s3://${[s3.bucket, s3.prefix, topology.name].filter(Boolean).join('/')}`;
-  return { ...earlier, cluster: topology.name, mark, nodes: [...others], bucket };
+  return { ...earlier, cluster: topology.name, mark, nodes: [...others, ...begun], bucket };
 }
 
 async function execute(
@@ -77,11 +78,12 @@ async function execute(
     return saving;
   };
   await operation.step('record the start', save);
-  const destroy = async (link: NodeLink) => {
-    destruction.nodes.push(await destroyNode(link, observed));
-    destruction.nodes.sort((a, b) => a.node.localeCompare(b.node));
-    await save();
+  const record = (outcome: NodeOutcome) => {
+    const others = destruction.nodes.filter(({ node }) => node !== outcome.node);
+    destruction.nodes = [...others, outcome].sort((a, b) => a.node.localeCompare(b.node));
+    return save();
   };
+  const destroy = (link: NodeLink) => destroyNode(link, observed, record);
   if (links.length > 0)
     await operation.step('destroy the nodes', () =>
       progress.phase('Stop etcd and move its files aside', () => Promise.all(links.map(destroy))),
@@ -100,12 +102,22 @@ async function execute(
   return destruction;
 }
 
-async function destroyNode(link: NodeLink, { nodes, mark }: DestroyObservation): Promise<NodeOutcome> {
+/** Records the paths before the un-enrolment, so that an interruption cannot lose them. */
+async function destroyNode(
+  link: NodeLink,
+  { nodes, mark }: DestroyObservation,
+  record: (outcome: NodeOutcome) => Promise<void>,
+): Promise<void> {
   const { node, address, certificateSha256 } = nodes.find((each) => each.node === link.nodeAddress.name)!;
+  let outcome: NodeOutcome = { node, address, certificateSha256, status: 'missed' };
+  const miss = (error: unknown) =>
+    record({ ...outcome, why: toNodeFailure(link.nodeAddress, error).parts.what });
   try {
-    const { moved } = await link.call('node.destroy', { mark, dryRun: false }, destroyMsMax);
-    return { node, address, status: 'destroyed', certificateSha256: certificateSha256!, moved: moved! };
+    const { moved, missingData } = await link.call('node.destroy', { mark, dryRun: false }, destroyMsMax);
+    outcome = { ...outcome, moved: moved ?? undefined, missingData: missingData ?? undefined };
   } catch (error) {
-    return { node, address, status: 'missed', why: toNodeFailure(link.nodeAddress, error).parts.what };
+    return miss(error);
   }
+  await record({ ...outcome, why: 'its agent is still enrolled' });
+  await link.call('node.unenrol', { mark }).then(() => record({ ...outcome, status: 'destroyed' }), miss);
 }

@@ -36,6 +36,8 @@ export interface DestroyObservation {
   readonly mark: string;
   readonly nodes: readonly DestroyNodeFacts[];
   readonly links: readonly NodeLink[];
+  /** The data directories that lack their member. */
+  readonly missingData: readonly { readonly node: string; readonly dataDir: string }[];
   readonly clients: readonly ConnectedClient[];
   readonly patroni: PatroniSearch;
   /** Set if this cluster's recovery file is still at the path to which it was written. */
@@ -71,7 +73,10 @@ export async function observeDestroy(
   ];
   const links = results.flatMap(({ result }) => (result instanceof Failure ? [] : [result]));
   requireCapability(await agentFeatureLevels({ links, failures: [] }), 'destroy', 'destroy');
-  await runOnAllAgents(links, (link) => link.call('node.destroy', { mark, dryRun: true }));
+  const checks = await runOnAllAgents(links, (link) => link.call('node.destroy', { mark, dryRun: true }));
+  const missingData = checks.flatMap(({ missingData: dataDir }, at) =>
+    dataDir === null ? [] : [{ node: links[at]!.nodeAddress.name, dataDir }],
+  );
   const members = links.filter(({ hello }) => hello.generation > 0);
   const [nodes, clients, patroni, recoveryFile] = await Promise.all([
     Promise.all(
@@ -85,7 +90,7 @@ export async function observeDestroy(
       : searchPatroni({ state, nodeAddresses: members.map(({ nodeAddress }) => nodeAddress) }),
     findRecoveryFile(cluster),
   ]);
-  return { cluster, earlier, mark, nodes, links, clients, patroni, recoveryFile };
+  return { cluster, earlier, mark, nodes, links, missingData, clients, patroni, recoveryFile };
 }
 
 /** After an interrupted enrolment, an agent can have an identity that only its join token records. */

@@ -2,21 +2,24 @@
 import { basename, join } from 'node:path';
 import { destroyedNodeSchema, destroyMarkSchema, nameSchema, sha256Schema } from '@etcd-agent/protocol';
 import * as z from 'zod';
+import { coordinator } from '../../base/advice/suggested-commands.js';
+import { Failure } from '../../base/failure.js';
 import { localDisk } from '../../base/local-disk.js';
-import { destructionFile, isAuxiliaryFile } from './leftovers.js';
+import { destructionFile, isStateFile } from './leftovers.js';
 import { StateDir } from './state-dir.js';
 
-const nodeSchema = z.object({ node: nameSchema, address: z.string() });
-
-const nodeOutcomeSchema = z.discriminatedUnion('status', [
-  /** `certificateSha256` identifies the enrolment, because an operator can add the node again after an interruption. */
-  nodeSchema.extend({
-    status: z.literal('destroyed'),
-    certificateSha256: sha256Schema,
-    moved: destroyedNodeSchema,
-  }),
-  nodeSchema.extend({ status: z.enum(['untouched', 'missed']), why: z.string() }),
-]);
+const nodeOutcomeSchema = z.object({
+  node: nameSchema,
+  address: z.string(),
+  status: z.enum(['destroyed', 'untouched', 'missed']),
+  /** Set unless the node was destroyed. */
+  why: z.string().optional(),
+  /** Recorded before the un-enrolment, after which the agent can no longer report it. */
+  moved: destroyedNodeSchema.optional(),
+  missingData: z.string().optional(),
+  /** Identifies the enrolment, because an operator can add the node again after an interruption. */
+  certificateSha256: sha256Schema.optional(),
+});
 export type NodeOutcome = z.infer<typeof nodeOutcomeSchema>;
 
 export const destructionSchema = z.object({
@@ -38,6 +41,20 @@ export function saveDestruction(state: StateDir, destruction: Destruction): Prom
   return state.writeJson(destruction, destructionFile);
 }
 
+/** Throws Failure once `destroy` has begun, because the hosts then look like lost ones. */
+export async function refuseDestroyedCluster(state: StateDir): Promise<void> {
+  const destruction = await readDestruction(state);
+  if (destruction === undefined) return;
+  const isMoved = movedStatePath(state.path, destruction.mark) === state.path;
+  throw new Failure({
+    exit: 'refused',
+    what: isMoved
+      ? `${destruction.cluster} was destroyed`
+      : `the destruction of ${destruction.cluster} is unfinished`,
+    next: `${coordinator()} destroy   # ${isMoved ? 'shows where its files are, and retries any missed host' : 'finishes it'}`,
+  });
+}
+
 /** Whether `moveStateAside` was interrupted. Such a directory is no longer a state directory. */
 export async function isPartlyMoved(path: string): Promise<boolean> {
   const has = async (name: string) => (await localDisk.files.stat(join(path, name))).kind;
@@ -50,7 +67,7 @@ export function movedStatePath(path: string, mark: string): string {
 }
 
 /**
- * Moves the state into a subdirectory, which also works for a mount point. The topology goes first, so that no other
+ * Moves the state into a subdirectory, which also works for a mount point. Other programs' files stay. The topology goes first, so that no other
  * command uses the remainder. The record goes last, so that an interrupted move can be resumed.
  */
 export async function moveStateAside(path: string): Promise<Destruction> {
@@ -61,7 +78,7 @@ export async function moveStateAside(path: string): Promise<Destruction> {
     if (movedStatePath(path, mark) === path) return destruction;
     await state.makeDirectory(mark);
     const rank = (name: string) => Number(name === destructionFile) - Number(name === 'cluster.yaml');
-    const names = (await state.names()).filter((name) => !isAuxiliaryFile(name));
+    const names = (await state.names()).filter(isStateFile);
     for (const name of names.sort((a, b) => rank(a) - rank(b))) await state.move([name], [mark, name]);
     return destruction;
   });

@@ -10,13 +10,25 @@ const unfinishedName =
 
 /**
  * Matches directory entries that `init` can ignore: the coordinator's lock files, its temporary files, anything an
- * earlier `init` or `destroy` moved aside, and the `lost+found` of a new file system. Other dotfiles do not match.
+ * earlier `init` moved aside, and the `lost+found` of a new file system. Other dotfiles do not match.
  */
 const auxiliaryName =
-  /^(lock\.\d+|\.lock\.[0-9a-f]+\.lock-tmp|\.(cluster\.yaml|[\w.-]+\.jsonl?)\.\d+\.[0-9a-f]+\.etcd-agent-tmp|unfinished-.*|destroyed-[0-9TZ-]+|lost\+found)$/;
+  /^(lock\.\d+|\.lock\.[0-9a-f]+\.lock-tmp|\.(cluster\.yaml|[\w.-]+\.jsonl?)\.\d+\.[0-9a-f]+\.etcd-agent-tmp|unfinished-.*|lost\+found)$/;
 
-export function isAuxiliaryFile(name: string): boolean {
-  return auxiliaryName.test(name);
+/** The entries that only a complete state directory has. */
+const laterName =
+  /^(cluster\.yaml|audit\.\d+\.\d+\.jsonl|(migration|destruction)\.json|survivors|discarded|before-rebuild-.*)$/;
+
+export function isStateFile(name: string): boolean {
+  return unfinishedName.test(name) || laterName.test(name);
+}
+
+/** Returns the newest directory into which `destroy` has moved a state. */
+export function newestDestroyedState(names: readonly string[]): string | undefined {
+  return names
+    .filter((name) => /^destroyed-[0-9TZ-]+$/.test(name))
+    .sort()
+    .at(-1);
 }
 
 /** Exists from the start of `coordinator destroy` until the state has moved aside. */
@@ -44,7 +56,10 @@ export async function leftoverStateFiles(path: string): Promise<readonly string[
   // Names such as `ca` are common. `init` creates a lock file before any of them, and the last one is never deleted.
   const wasLocked = names.some((name) => /^lock\.\d+$/.test(name));
   const unfinished = wasLocked ? names.filter((name) => unfinishedName.test(name)) : [];
-  const foreign = names.some((name) => !unfinished.includes(name) && !auxiliaryName.test(name));
+  // Files that `destroy` has left in place do not suggest a mistyped path.
+  const isTolerated = (name: string) =>
+    auxiliaryName.test(name) || (newestDestroyedState(names) !== undefined && !isStateFile(name));
+  const foreign = names.some((name) => !unfinished.includes(name) && !isTolerated(name));
   if (status.kind !== 'directory' || foreign) {
     throw new Failure({
       exit: 'refused',

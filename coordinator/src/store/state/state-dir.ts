@@ -6,12 +6,14 @@ import { join, resolve } from 'node:path';
 import { FileError, type FileLock, LockedError } from '@etcd-agent/platform';
 import * as z from 'zod';
 import { importStateAdvice, noStateExportAdvice, refusalAdvice } from '../../base/advice/refusals.js';
+import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
+import { coordinatorExecutable } from '../../base/advice/user-shell.js';
 import { Failure } from '../../base/failure.js';
 import { localDisk } from '../../base/local-disk.js';
 import { type AuditSpan, auditFile, readAuditFiles, rotateAuditFiles } from './audit-files.js';
 import { DamagedStateFailure } from './damaged-file.js';
-import { leftoverStateFiles } from './leftovers.js';
+import { destructionFile, leftoverStateFiles, newestDestroyedState } from './leftovers.js';
 import { readStateFile } from './read-state-file.js';
 import {
   findOtherAccountState,
@@ -42,6 +44,21 @@ export class MissingStateFailure extends Failure {
       ...(other ?? { next: [ifNew, ...lostStateSteps, ifClusterLost].join('\n') }),
     });
   }
+}
+
+async function explainDestroyedState(state: StateDir): Promise<OtherAccountState | undefined> {
+  const names = await state.names();
+  if (names.includes(destructionFile))
+    return { cause: 'a destroy was interrupted', next: `${coordinator()} destroy` };
+  const destroyed = newestDestroyedState(names);
+  if (destroyed === undefined) return undefined;
+  return {
+    cause: 'its cluster was destroyed',
+    next: [
+      `to create a cluster: ${coordinator()} apply -f cluster.yaml --converge --package FILE`,
+      `to see where the old files are: ${coordinatorExecutable} --state ${shellQuote(state.file(destroyed))} destroy`,
+    ].join('\n'),
+  };
 }
 
 const secret = { mode: 0o600 } as const;
@@ -154,7 +171,8 @@ export class StateDir {
     if (status.kind !== 'file') {
       throw new MissingStateFailure(
         path,
-        isDefaultStateDir(path) ? await findOtherAccountState() : undefined,
+        (await explainDestroyedState(state)) ??
+          (isDefaultStateDir(path) ? await findOtherAccountState() : undefined),
       );
     }
     noteStateOwner(path, status);

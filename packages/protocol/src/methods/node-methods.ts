@@ -21,7 +21,7 @@ export const logBytesMax = 512 * 1024;
 /** Names the directories into which `coordinator destroy` moves files. */
 export const destroyMarkSchema = z.string().regex(/^destroyed-[0-9TZ-]{1,40}$/);
 
-/** Where a node's files are after `node.destroy`. Null means that the node had none. */
+/** Where a node's files are after `node.destroy` and `node.unenrol`. Null means that the node had none. */
 export const destroyedNodeSchema = z.strictObject({
   data: z.string().nullable(),
   /** The part of `data` that is on a separate WAL disk. */
@@ -89,13 +89,19 @@ export const nodeMethods = defineMethods({
     result: z.strictObject({}),
   },
   /**
-   * Retires the node, moves its data, snapshots and identity aside, and restarts the agent without an identity. A dry
-   * run only checks that this is possible, and returns null. An interrupted call can be repeated.
+   * Retires the node, and moves its data and snapshots aside. A dry run only checks that this is possible. Idempotent.
+   * `missingData` is the data directory, if it should have a member but has none.
    */
   'node.destroy': {
     roles: ['coordinator'],
     params: z.strictObject({ mark: destroyMarkSchema, dryRun: z.boolean() }),
-    result: z.strictObject({ moved: destroyedNodeSchema.nullable() }),
+    result: z.strictObject({ missingData: z.string().nullable(), moved: destroyedNodeSchema.nullable() }),
+  },
+  /** Follows `node.destroy`. Moves the agent's identity and state aside, and restarts the agent without them. */
+  'node.unenrol': {
+    roles: ['coordinator'],
+    params: z.strictObject({ mark: destroyMarkSchema }),
+    result: z.strictObject({}),
   },
   /** Stores the etcd user and password with which the agent logs in if etcd denies a call. Null removes them. */
   'login.set': { roles: ['coordinator'], params: etcdLoginSchema, result: z.strictObject({}) },

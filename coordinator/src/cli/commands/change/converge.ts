@@ -56,7 +56,7 @@ export async function convergeHandler(
   const members = isConverged
     ? (await (await openMaintenanceContext(context.stateDir)).observe()).members
     : [];
-  const result = convergeView(outcome, subject, members, flags.exitCode);
+  const result = convergeView(outcome, subject, members, flags);
   if (!isConverged || flags.dryRun) return result;
   const view = await withRenewalTimerNote(context, result);
   if (!(await isRenewalDue(context))) return view;
@@ -115,7 +115,7 @@ function convergeView(
   outcome: StagedOutcome<ConvergePlan>,
   subject: Subject,
   members: readonly MemberState[],
-  exitCode: boolean,
+  { exitCode, confirm }: Pick<CliOptions<'apply'>, 'exitCode' | 'confirm'>,
 ): CommandView {
   const { plan, done } = outcome;
   const { file, reading, resume } = subject.request;
@@ -145,6 +145,7 @@ function convergeView(
       notes: [...document.warnings, ...outcome.notes, nextStep(resume)],
     };
   const down = members.filter(({ healthy }) => !healthy);
+  const health = healthExitCode(members);
   const match =
     plan.removed.length > 0
       ? `lacks ${plan.removed.join(', ')}, which ${file} lists`
@@ -152,9 +153,10 @@ function convergeView(
   return {
     document,
     table: `Cluster ${cluster} ${match}: ${members.length - down.length} of ${members.length} members healthy`,
-    exit: healthExitCode(members),
+    // A script that has asked for replacements must notice one that did not happen.
+    exit: health === 'ok' && confirm !== undefined && plan.hasUnusableHost ? 'degraded' : health,
     notes: [
-      ...(done === 0 ? document.warnings : []),
+      ...(done === 0 || plan.hasUnusableHost ? document.warnings : []),
       ...down.map(({ node, why }) => `${node} is not healthy: ${why}`),
       ...plan.stages.flatMap((stage) => (stage.name === 'apply' ? pkiNotes(stage.apply.plan) : [])),
       ...keyNotes,

@@ -6,21 +6,17 @@ import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { coordinatorExecutable } from '../../../base/advice/user-shell.js';
 import { sudoUser } from '../../../base/sudo.js';
 import type { CommandView } from '../../../base/view.js';
-import { type Destruction, movedStatePath } from '../../../store/state/destruction.js';
+import { type Destruction, movedStatePath, type NodeOutcome } from '../../../store/state/destruction.js';
 
 type MovedFiles = DestroyedNode & { readonly node: string; readonly address: string };
 
 export function destroyedView(destruction: Destruction, stateDir: string): CommandView {
   const { cluster, mark, nodes, recoveryFile = null, bucket = null } = destruction;
   const state = movedStatePath(stateDir, mark);
-  const hosts = nodes.flatMap((each) => (each.status === 'destroyed' ? [{ ...each, ...each.moved }] : []));
+  const hosts = nodes.flatMap((each) => (each.moved === undefined ? [] : [{ ...each, ...each.moved }]));
   const missed = nodes.filter(({ status }) => status === 'missed').map(({ node }) => node);
   const locations = [
-    ...nodes.flatMap((each) =>
-      each.status === 'destroyed'
-        ? section(`On ${hostLabel(each)}:`, pathLines(labelledPaths(each.moved)))
-        : [`${each.node} was ${each.status === 'missed' ? 'missed' : 'left unchanged'}: ${each.why}`],
-    ),
+    ...nodes.flatMap(nodeLines),
     ...section('On this host:', pathLines({ state, 'recovery file': recoveryFile })),
   ];
   const localFiles = removeCommand([state, recoveryFile]);
@@ -44,12 +40,13 @@ export function destroyedView(destruction: Destruction, stateDir: string): Comma
       kind: 'Destroy',
       cluster,
       outcome: missed.length === 0 ? 'done' : 'incomplete',
-      nodes: nodes.map(({ node, address, status, ...rest }) => ({
+      nodes: nodes.map(({ node, address, status, why = null, moved = null, missingData = null }) => ({
         node,
         address,
         status,
-        why: 'why' in rest ? rest.why : null,
-        moved: 'moved' in rest ? rest.moved : null,
+        why,
+        moved,
+        missingData,
       })),
       state,
       recoveryFile,
@@ -62,6 +59,19 @@ export function destroyedView(destruction: Destruction, stateDir: string): Comma
     exit: missed.length === 0 ? 'ok' : 'degraded',
     notes,
   };
+}
+
+function nodeLines(outcome: NodeOutcome): string[] {
+  const { node, status, why, moved, missingData } = outcome;
+  const paths = moved === undefined ? [] : pathLines(labelledPaths(moved));
+  const missing =
+    missingData === undefined ? [] : [`data: none found in ${missingData}; its disk may not be mounted`];
+  return [
+    ...(status === 'destroyed'
+      ? []
+      : [`${node} was ${status === 'missed' ? 'missed' : 'left unchanged'}: ${why}`]),
+    ...(paths.length === 0 ? [] : section(`On ${hostLabel(outcome)}:`, [...missing, ...paths])),
+  ];
 }
 
 /** A later cluster may give the node's name to another host. */
@@ -114,10 +124,10 @@ function restoreLines(hosts: readonly MovedFiles[], command: string): string[] {
   ];
 }
 
-/** Only root can read the files. An operator who has logged in as root here is assumed to be root on the hosts too. */
+/** Uses the same account as `apply` does by default. Only root can read the files. */
 function remoteCommand(address: string, command: string): string {
-  const isRoot = process.getuid?.() === 0 && sudoUser() === undefined;
-  return `ssh ${address} ${shellQuote(isRoot ? command : `sudo ${command}`)}`;
+  if (process.getuid?.() !== 0) return `ssh ${address} ${shellQuote(`sudo ${command}`)}`;
+  return `${sudoUser() === undefined ? '' : 'sudo '}ssh ${address} ${shellQuote(command)}`;
 }
 
 function bucketLines(bucket: string, recoveryFile: string | null, command: string): string[] {

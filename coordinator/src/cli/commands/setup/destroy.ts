@@ -42,7 +42,7 @@ export async function destroyHandler(
 
 function planText(
   { targets, others }: DestroyPlan,
-  { cluster: { topology, state }, clients, patroni }: DestroyObservation,
+  { cluster: { topology, state }, clients, patroni, missingData }: DestroyObservation,
   steps: readonly string[],
 ): string {
   const users = [
@@ -56,6 +56,10 @@ function planText(
   const noUsers = targets.length === 0 ? [] : [`no client is connected to ${targets.join(', ')}`];
   return [
     ...(users.length === 0 ? noUsers : users.map((line) => `warning: ${line}`)),
+    ...missingData.map(
+      ({ node, dataDir }) =>
+        `warning: ${node} has no member in ${dataDir}; if its disk is not mounted, mount it first, or its data stays in the way of a new cluster`,
+    ),
     ...others.flatMap((each) =>
       each.status === 'destroyed' ? [] : [`${each.node} is left unchanged: ${each.why}`],
     ),

@@ -3,7 +3,8 @@ import { drainText, moveDataAsideCommand } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator, rerunCommand } from '../../../base/advice/suggested-commands.js';
-import type { Remedy } from '../../../base/failure.js';
+import { Failure, type Remedy } from '../../../base/failure.js';
+import type { HostProbe } from '../../setup/install-agent/plan/probe.js';
 
 /** What the rest of the cluster knows about the node's previous member. */
 export interface LostMemberFacts {
@@ -76,6 +77,19 @@ export function hostBlocker(
     cause: `${data} contains etcd data`,
     next: `if this is the right host, on ${node}: ${moveDataAsideCommand(data)}\nthen: ${rerunCommand()}`,
   };
+}
+
+/** For the host of a removed node, if it has an agent that the coordinator cannot connect to. */
+export function enrolledHostFailure(node: string, { status }: HostProbe): Failure | undefined {
+  const identity = status.kind === 'known' ? status.identity : undefined;
+  return (
+    identity &&
+    new Failure({
+      exit: 'refused',
+      what: `the host is enrolled as ${identity.node} in a cluster named ${identity.cluster}, but its agent is down or does not accept this coordinator`,
+      next: `check the address; if this is the node's own host, start its agent and run ${coordinator()} member replace ${node}`,
+    })
+  );
 }
 
 /** A script must name the cluster, because an unattended run could otherwise take over a host by mistake. */

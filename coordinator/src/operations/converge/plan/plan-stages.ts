@@ -72,6 +72,8 @@ export type ConvergeStage = ChangeStage & {
 
 export interface ConvergePlan extends StagedPlan<ConvergeStage> {
   readonly removed: readonly string[];
+  /** Whether a host that answers over ssh cannot take the place of a lost one. */
+  readonly hasUnusableHost: boolean;
   readonly warnings: readonly string[];
 }
 
@@ -128,7 +130,8 @@ export function planConvergeStages(facts: ConvergeFacts): ConvergePlan {
           name: target.name,
           question: `${target.name} has no quorum. This stops all members and restarts the cluster at the new addresses.`,
         };
-  return { stages, confirmation, removed: facts.removed, warnings: facts.warnings };
+  const hasUnusableHost = hosts.some(({ notReplaced }) => notReplaced !== undefined);
+  return { stages, confirmation, removed: facts.removed, hasUnusableHost, warnings: facts.warnings };
 }
 
 /** A lower bound for the number of members while they restart. */

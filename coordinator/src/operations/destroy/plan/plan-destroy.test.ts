@@ -26,6 +26,16 @@ it.each<[string, Partial<DestroyNodeFacts>, Destruction | undefined, string]>([
   });
 });
 
+it('a host that was un-enrolled just before an interruption keeps its recorded paths', () => {
+  const moved = { data: '/data.aside' };
+  const earlier = { nodes: [{ ...node, status: 'missed', moved }] } as Destruction;
+  const plan = (agent: DestroyNodeFacts['agent']) => planDestroy([{ ...node, agent }], earlier).others;
+  expect(plan({ kind: 'notEnrolled', isEtcdListening: false })).toMatchObject([
+    { status: 'destroyed', moved },
+  ]);
+  expect(plan(down)).toMatchObject([{ status: 'missed', moved }]);
+});
+
 it("a host that presents the cluster's identity is destroyed, whatever an earlier run has recorded", () => {
   const plan = planDestroy([{ ...node, agent: { kind: 'connected' } }], destroyedWith('current'));
   expect(plan).toEqual({ targets: ['n0'], others: [] });

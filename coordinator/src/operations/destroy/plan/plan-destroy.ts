@@ -34,16 +34,17 @@ function outcomeWithoutAgent(
   { node, address, certificateSha256, agent }: DestroyNodeFacts,
   earlier: Destruction | undefined,
 ): NodeOutcome {
-  const previous = earlier?.nodes.find((each) => each.node === node);
+  const recorded = earlier?.nodes.find((each) => each.node === node);
+  const previous = recorded?.certificateSha256 === certificateSha256 ? recorded : undefined;
+  const known = { ...previous, node, address, certificateSha256 };
   // These hosts may belong to a new cluster by now.
-  if (previous?.status === 'destroyed' && previous.certificateSha256 === certificateSha256) return previous;
-  if (previous?.status === 'untouched' && agent.kind === 'failed') return previous;
-  if (certificateSha256 === undefined)
-    return { node, address, status: 'untouched', why: 'it was never enrolled' };
-  if (agent.kind === 'failed') return { node, address, status: 'missed', why: agent.why };
+  if (previous !== undefined && previous.status !== 'missed') return previous;
+  if (certificateSha256 === undefined) return { ...known, status: 'untouched', why: 'it was never enrolled' };
+  if (agent.kind === 'failed') return { ...known, status: 'missed', why: agent.why };
+  if (previous?.moved !== undefined) return { ...known, status: 'destroyed', why: undefined };
   return agent.kind === 'notEnrolled' && agent.isEtcdListening
-    ? { node, address, status: 'missed', why: "its agent is not enrolled, but etcd's client port is open" }
-    : { node, address, status: 'untouched', why: 'its agent is no longer enrolled' };
+    ? { ...known, status: 'missed', why: "its agent is not enrolled, but etcd's client port is open" }
+    : { ...known, status: 'untouched', why: 'its agent is no longer enrolled' };
 }
 
 export function describeDestroySteps(
@@ -60,7 +61,7 @@ export function describeDestroySteps(
   const steps = [
     ...(targets.length === 0 ? [] : onHosts),
     ...(local.recoveryFile === undefined ? [] : [`rename the recovery file ${local.recoveryFile}`]),
-    ...(local.stateDir === undefined ? [] : [`move the contents of ${local.stateDir} aside`]),
+    ...(local.stateDir === undefined ? [] : [`move the state in ${local.stateDir} aside`]),
   ];
   if (steps.length === 0 || missed.length === 0) return steps;
   return [`skip ${missed.join(', ')}, where etcd may keep serving`, ...steps];

@@ -1,6 +1,7 @@
 /** Classifies and validates the address, port and name changes in an edited topology. */
 import { isAtLeast, minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
 import { suggestedReplaceCommand } from '../../../../base/advice/apply-commands.js';
+import { nodeRecipes } from '../../../../base/advice/refusals.js';
 import { shellQuote } from '../../../../base/advice/shell-quote.js';
 import {
   coordinator,
@@ -76,7 +77,7 @@ export function planAddressChanges(
       what: `the agent on ${node} must be reachable at its new address: ${parts.what}`,
       next: [
         `assign the new address to ${node}, or correct the topology file; to change agentPort, update agent.yaml on the host first`,
-        `if the host was replaced: ${suggestedReplaceCommand()}`,
+        `for a new host: ${suggestedReplaceCommand()}   # if it has an agent's identity, first reset it: ${nodeRecipes.clone}`,
         `without ssh: ${coordinator()} token ${node} --replace, then ${rerunCommand()}`,
       ].join('\n'),
     });
