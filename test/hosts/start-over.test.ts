@@ -126,7 +126,7 @@ function defineTests(lab: Lab): void {
 
   test('without sudo, status and apply lead to sudo', async () => {
     await type(printed(await type('coordinator status', 2), /sudo coordinator status/));
-    expect(await type(apply.replace('recovery.txt', 'other.txt'), 6)).toContain(
+    expect(await type(apply.replace('recovery.txt', 'other.txt'), 7)).toContain(
       'to use it: sudo coordinator apply',
     );
   });
