@@ -67,8 +67,8 @@ export function movedStatePath(path: string, mark: string): string {
 }
 
 /**
- * Moves the state into a subdirectory, which also works for a mount point. Other programs' files stay. The topology goes first, so that no other
- * command uses the remainder. The record goes last, so that an interrupted move can be resumed.
+ * Moves the state into a subdirectory, which also works for a mount point. Other programs' files stay. The topology goes
+ * first, so that no other command uses the remainder. The record goes last, so that an interrupted move can be resumed.
  */
 export async function moveStateAside(path: string): Promise<Destruction> {
   const state = StateDir.unchecked(path);

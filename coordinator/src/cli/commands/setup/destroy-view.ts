@@ -19,7 +19,8 @@ export function destroyedView(destruction: Destruction, stateDir: string): Comma
     ...nodes.flatMap(nodeLines),
     ...section('On this host:', pathLines({ state, 'recovery file': recoveryFile })),
   ];
-  const localFiles = removeCommand([state, recoveryFile]);
+  // The backups in the bucket remain, and the recovery file is their only key.
+  const localFiles = removeCommand([state, bucket === null ? recoveryFile : null]);
   const deletion = [
     ...hosts.map(
       ({ data, wal, snapshots, state: own, ...host }) =>

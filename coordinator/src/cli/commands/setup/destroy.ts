@@ -53,7 +53,7 @@ function planText(
     ),
     ...(patroni.problem === null ? [] : [`cannot check for Patroni: ${patroni.problem}`]),
   ];
-  const noUsers = targets.length === 0 ? [] : [`no client is connected to ${targets.join(', ')}`];
+  const noUsers = targets.length === 0 ? [] : [`no client was found on ${targets.join(', ')}`];
   return [
     ...(users.length === 0 ? noUsers : users.map((line) => `warning: ${line}`)),
     ...missingData.map(
