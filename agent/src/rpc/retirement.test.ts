@@ -6,6 +6,7 @@ import type { MemberSpec } from '@etcd-agent/protocol';
 import { beforeEach, expect, it } from 'vitest';
 import { journal, testMemberId } from '../heal/plan/testdata/observed-states.js';
 import { bootPermitFile } from '../host/state/boot-permit.js';
+import { writeStateCopy } from '../host/state/state-copy.js';
 import { AgentStore, type StoredIdentity } from '../host/state/store.js';
 import { recordDataDir } from '../member/data/data-dir.js';
 import { FakeNode, otherBootstrapId, readFile, writeFile } from '../member/testing/fake-node.js';
@@ -46,6 +47,17 @@ const quarantined = () =>
   readdirSync(node.root)
     .filter((name) => name.startsWith('data.quarantine-'))
     .map((name) => readFile(join(node.root, name, 'member/snap/db')));
+
+it('a copy of the state that arrives while etcd stops is deleted too', async () => {
+  const { services } = node.host;
+  const stop = services.stop.bind(services);
+  services.stop = async (ms) => {
+    await writeStateCopy(node.host, 'state', { counter: 1, digest: 'a'.repeat(64) }, undefined);
+    return stop(ms);
+  };
+  await retire();
+  expect(existsSync(node.paths.stateCopy)).toBe(false);
+});
 
 it('a retired node keeps its data, and nothing permits etcd to start', async () => {
   const { diskVerified, firstStartPermit } = node.paths;

@@ -13,11 +13,15 @@ import {
 } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import type { AgentHost } from '../agent-host.js';
+import { Mutex } from '../mutex.js';
 
 type CopyHost = Pick<AgentHost, 'files' | 'paths'>;
 
 const labelsSchema = z.array(z.object({ sha256: sha256Schema, version: stateVersionSchema }));
 type CopyLabel = z.infer<typeof labelsSchema>[number];
+
+/** Serializes the writes and a retirement. The reconciler's mutex would delay a write for the duration of a repair. */
+export const stateCopyMutex = new Mutex();
 
 export async function readStateCopy({ files, paths }: CopyHost): Promise<string | undefined> {
   const status = await files.stat(paths.stateCopy);

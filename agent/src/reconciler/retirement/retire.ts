@@ -13,7 +13,7 @@ import {
   retirementAdvice,
   retirementText,
 } from '../../host/state/retirement.js';
-import { deleteStateCopy } from '../../host/state/state-copy.js';
+import { deleteStateCopy, stateCopyMutex } from '../../host/state/state-copy.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
 import { classifyDataDir } from '../../member/data/data-dir.js';
 import { quarantineDataDir } from '../../member/data/quarantine-data.js';
@@ -36,7 +36,11 @@ export async function retireNode(host: AgentHost, by: string): Promise<Retiremen
   await services.stop(gracefulStopMsMax);
   await services.disable();
   const retirement = { at: clock.now().toISOString(), by, memberId: effective.memberId, spec };
-  await store.retire(retirement);
+  await stateCopyMutex.run(async () => {
+    // A coordinator may have sent another copy while etcd was stopping.
+    await deleteStateCopy(host);
+    await store.retire(retirement);
+  });
   return retirement;
 }
 

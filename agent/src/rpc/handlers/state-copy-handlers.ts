@@ -1,11 +1,12 @@
 /** RPC handlers for the copy of the coordinator's state. */
 import { type AgentMethods, Fault, type RpcHandlers } from '@etcd-agent/protocol';
-import { Mutex } from '../../host/mutex.js';
-import { readStateCopy, stateCopyVersion, writeStateCopy } from '../../host/state/state-copy.js';
+import {
+  readStateCopy,
+  stateCopyMutex,
+  stateCopyVersion,
+  writeStateCopy,
+} from '../../host/state/state-copy.js';
 import type { RpcCallContext } from '../call-context.js';
-
-/** The reconciler's mutex would delay a write for the duration of a repair. */
-const writes = new Mutex();
 
 export const stateCopyHandlers: Pick<
   RpcHandlers<AgentMethods, RpcCallContext>,
@@ -19,7 +20,7 @@ export const stateCopyHandlers: Pick<
   'stateCopy.read': async (_params, { host }) => ({ text: (await readStateCopy(host)) ?? null }),
 
   'stateCopy.write': ({ text, version, replaces }, { host }) =>
-    writes.run(async () => {
+    stateCopyMutex.run(async () => {
       if ((await host.store.retirement()) !== undefined) throw new Fault('refused', 'the node is retired');
       await writeStateCopy(host, text, version, replaces ?? undefined);
       return {};
