@@ -24,6 +24,7 @@ export const slowTests = [
   'test/worlds/**/*.test.ts',
   'agent/src/**/{takeover,plan-heal.properties}.test.ts',
   '{coordinator,packages/*}/src/**/{company-ca,interop,round-trip,state-encryption,typed-topology}.test.ts',
+  'coordinator/src/**/shared-state{,.properties}.test.ts',
   'packaging/compiled.test.mjs',
   'scripts/setup/{compiled-code,prepare}.test.mjs',
 ];
@@ -317,6 +318,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/trust-link.test.ts': 10,
   'test/integration/trust-secrets.test.ts': 20,
   'test/integration/tutorial.test.ts': 20,
+  'test/integration/two-operators.test.ts': 240,
   'test/integration/upgrade-paths.test.ts': 790,
   'test/integration/upgrade.test.ts': 260,
   'test/integration/versions.test.ts': 100,

@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { beforeAll, expect, test } from 'vitest';
 import { runSuggestedCommand } from '../support/advice.js';
+import { expectPrinted } from '../support/expectations.js';
 import { expectExit, runProgram, type TestCluster, testCluster, waitFor } from '../support/index.js';
 import { releasedPrograms } from '../support/releases.js';
 import { needs } from '../tools/needs.js';
@@ -93,30 +94,37 @@ test('a long audit log is trimmed, and an oversized state only warns and keeps t
   await cluster.must(['backup', 'state']);
 });
 
-test('an unreachable agent fails no command, and an import of its copy names the hosts with a newer one', async () => {
+test('an unreachable agent fails no command, and an import of its copy continues with the newer ones', async () => {
   await cluster.node('etcd2').terminateAgent();
   expectExit(await run(...issue('late')), 0, 'etcd2 lacks the current state');
   expectExit(await run('backup', 'state'), 0, 'etcd2 lacks the current state');
   await cluster.node('etcd2').startAgent();
-  const before = copies();
-  const imported = await on('old', 'state', 'import', copyOn('etcd2'), ...withKey());
-  expectExit(imported, 3, 'a newer copy of the state is on etcd0, etcd1', copyOn('etcd0'));
-  expect(copies()).toEqual(before);
+  expectPrinted(await on('old', 'state', 'import', copyOn('etcd2'), ...withKey()), 0, 'issued to late');
+  expectExit(await run('backup', 'verify', ...withKey()), 0);
 });
 
-test('a state directory that overtakes a newer copy changes no copy until the operator confirms --discard-newer', async () => {
+test('conflicting changes replace no copy until the operator confirms --discard-newer', async () => {
+  writeFileSync(path('old/ca/notes.txt'), 'a change that cannot be merged');
+  cluster.writeTopology(cluster.topologyText(undefined, '{ hang: 45s }'));
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
   const before = copies();
-  for (const name of ['one', 'two', 'three']) expectExit(await on('old', ...issue(name)), 0, 'a newer copy');
-  expectExit(await on('old', 'backup', 'state'), 3, '--discard-newer');
+  expectPrinted(
+    await on('old', 'state', 'refresh'),
+    3,
+    'ca/notes.txt: removed',
+    '--discard-local',
+    '--discard-newer',
+  );
+  expectExit(await on('old', 'backup', 'state'), 3, 'has diverged');
   expectExit(await on('old', 'backup', 'state', '--discard-newer'), 2, 'no terminal');
   expect(copies()).toEqual(before);
   expectExit(await on('old', 'backup', 'state', '--discard-newer', '--yes'), 0);
   const kept = readdirSync(path('old/discarded')).map((name) =>
     readFileSync(path(`old/discarded/${name}`), 'utf8'),
   );
-  expect(kept).toEqual(before.slice(0, 2));
-  expect(await stateNotes()).toEqual(['etcd0 has a newer copy of the state directory']);
-  await cluster.must(['backup', 'state', '--discard-newer', '--yes']);
+  expect(kept).toEqual(before);
+  expect(await stateNotes()).toEqual([expect.stringContaining('is behind')]);
+  await cluster.must(['state', 'refresh']);
   expectExit(await run('backup', 'verify', ...withKey()), 0);
 });
 
@@ -148,7 +156,7 @@ test('a key rotation replaces the copies, and names the agent that it missed', a
     'another recovery file',
   );
   expectExit(await on('rotated', 'state', 'import', copyOn('etcd0')), 2, '--recovery-file');
-  expectExit(await on('rotated', 'state', 'import', copyOn('etcd2'), ...withKey()), 3, 'a newer copy');
+  expectExit(await on('rotated', 'state', 'import', copyOn('etcd2'), ...withKey()), 3, 'cannot decrypt');
   expectExit(await on('rotated', 'backup', 'state', '--discard-newer'), 2, 'brings the previous key back');
   expectExit(
     await run('backup', 'verify', ...withKey('second')),
@@ -159,8 +167,26 @@ test('a key rotation replaces the copies, and names the agent that it missed', a
   expectExit(await run('backup', 'verify', ...withKey('second')), 0);
 });
 
+test.runIf(needs('release 9e698696'))(
+  'release 0.5.0 imports a copy and changes the state, and a refresh takes that change',
+  async () => {
+    const { coordinator } = await releasedPrograms('9e698696');
+    for (const args of [
+      ['state', 'import', copyOn('etcd0'), ...withKey('second')],
+      issue('rollback'),
+      ['status'],
+    ]) {
+      const outcome = await runProgram(process.execPath, [coordinator, '--state', path('0.5.0'), ...args]);
+      expectExit(outcome, 0);
+      expect(outcome.stderr).not.toContain('newer copy');
+    }
+    expectExit(await run(...issue('refused')), 6, 'is behind');
+    expectPrinted(await run('state', 'refresh'), 0, 'issued to rollback');
+  },
+);
+
 test.runIf(needs('release dca79950'))(
-  'the previous release imports a copy, and its agent causes only a warning',
+  'release 0.4.0 imports a copy, and its agent causes only a warning',
   async () => {
     const release = await releasedPrograms('dca79950');
     copyFileSync(copyOn('etcd0'), path('copy'));

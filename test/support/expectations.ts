@@ -42,3 +42,9 @@ export async function expectBootstrapped(
   }
   return record;
 }
+
+/** Like `expectExit`, but the texts may be on either stream. */
+export function expectPrinted(outcome: ProgramOutcome, code: number, ...texts: readonly string[]): void {
+  expectExit(outcome, code);
+  for (const text of texts) expect(`${outcome.stdout}\n${outcome.stderr}`).toContain(text);
+}

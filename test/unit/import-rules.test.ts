@@ -39,6 +39,7 @@ const forPlans = [
   /\/plan\//,
   /^@etcd-agent\/(protocol|etcd|pki|offsite\/formats)$/,
   /\/base\/(advice\/(adoption\/)?[a-z-]+|failure)\.js$/,
+  /\/state-digest\.js$/,
   /\/store\/topology\/(?!read\.js)/,
 ];
 

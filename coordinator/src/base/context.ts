@@ -13,6 +13,8 @@ export interface CommandContext {
   readonly progress: Progress;
   readonly terminal: Terminal;
   readonly cancellation: Cancellation;
+  /** Set for a recovery, which must not be refused because another state directory has made changes. */
+  readonly ignoresNewerCopies?: true;
 }
 
 export interface Terminal {

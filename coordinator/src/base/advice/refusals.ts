@@ -205,8 +205,8 @@ export const refusalAdvice = {
   }),
   stateCaOutdated: () => ({
     cause:
-      'the CAs were rotated or renewed from another copy of this state directory, and the CA keys cannot be recovered from the agents',
-    next: `use the state directory in which the CAs were changed, or an export made after the CA change: coordinator --state NEWDIR state import FILE\n${noStateExportAdvice}`,
+      'the CAs were rotated or renewed from another copy of this state directory, and the agents no longer accept this one',
+    next: `use the state directory in which the CAs were changed, or an export made after the CA change: coordinator --state NEWDIR state import FILE\nwith a recovery file, update this directory from the bucket or from a node's copy: ${coordinator()} state refresh, or ${coordinator()} state import /var/lib/etcd-agent/coordinator.state\n${noStateExportAdvice}`,
   }),
   stateFileUnusable: () => ({ next: `restore the state directory from a backup, or ${importStateAdvice}` }),
   noSuchNode: ({ subcommand, nodes }: { subcommand: string; nodes: readonly string[] }) => ({

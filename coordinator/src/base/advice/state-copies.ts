@@ -1,23 +1,34 @@
-/** Advice about the agents' copies of the state directory. */
-import { shellQuote } from './shell-quote.js';
+/** Describes the copies that have changes that a state directory lacks. */
 import { coordinator } from './suggested-commands.js';
 
-/**
- * `path` is the copy on the host at `address`. The command can be repeated, and leaves the state directory in place if
- * the recovery file is missing or the download fails.
- */
-export function newerCopyAdvice(
-  stateDir: string,
-  address: string,
-  path: string,
-  recoveryFile = 'FILE',
-): string {
-  const host = address.includes(':') ? `[${address}]` : address;
-  const download = `scp ${shellQuote(`root@${host}:${path}`)} newer.state`;
-  const moveAside = `mv ${shellQuote(stateDir)} ${shellQuote(stateDir)}.$(date +%s)`;
-  return [
-    `ls ${shellQuote(recoveryFile)} && ${download} && { ${moveAside}; ${coordinator()} state import newer.state --recovery-file ${shellQuote(recoveryFile)}; }`,
-    'after a key rotation, use the newest recovery file; afterward, delete the moved directory, which has CA keys',
-    `or, to give up the changes in that copy: ${coordinator()} backup state --discard-newer`,
-  ].join('\n');
+interface NewerCopy {
+  readonly holder: string;
+  readonly relation: string;
+}
+
+/** `state refresh` is the next step in every case, because it also shows a conflict and downloads an unreadable copy. */
+export function newerCopyAdvice(newer: readonly NewerCopy[]): { what: string; cause: string; next: string } {
+  const next = `${coordinator()} state refresh`;
+  const holders = (relation: string) =>
+    newer
+      .filter((each) => each.relation === relation)
+      .map(({ holder }) => holder)
+      .join(', ');
+  if (holders('unknown') !== '')
+    return {
+      what: `this state directory may be behind: it cannot decrypt the copy on ${holders('unknown')}`,
+      cause: 'another directory has probably rotated the backup key',
+      next: `${next}   # downloads that copy, for an import with the newer recovery file`,
+    };
+  if (holders('diverged') !== '')
+    return {
+      what: `this state directory has diverged: a newer copy of the state is on ${holders('diverged')}`,
+      cause: 'this directory and another one each have changes that the other lacks',
+      next,
+    };
+  return {
+    what: `this state directory is behind: a newer copy of the state is on ${holders('behind')}`,
+    cause: 'the state was changed from another directory',
+    next,
+  };
 }

@@ -53,6 +53,11 @@ const passphraseFile = stringOption(
   'read the passphrase from the first line of this file',
 );
 
+const discardLocal = flagOption(
+  '--discard-local',
+  "in a conflict, take the copy's configuration instead of this directory's",
+);
+
 export const backupCommands = {
   snapshot: defineParentCommand({
     group: 'Back up and restore',
@@ -172,7 +177,10 @@ It exits with code 3 if the result is incomplete.`,
   'backup state': defineSubcommand({
     summary: 'back up the state directory now; commands that change it do this automatically',
     options: {
-      discardNewer: flagOption('--discard-newer', "also replace the agents' copies that have newer changes"),
+      discardNewer: flagOption(
+        '--discard-newer',
+        'also replace the copies that have other changes, after merging their certificates',
+      ),
       yes: yesFlag,
     },
     examples: ['backup state', 'backup state -o json'],
@@ -190,6 +198,7 @@ It exits with code 3 if the result is incomplete.`,
     group: 'Back up and restore',
     summary:
       'replace all cluster data with a snapshot (a file, [NODE:|s3:]NAME or [s3:]latest) or an earlier state',
+    isRecovery: true,
     resumesOutage: true,
     options: {
       snapshot: positionalArgument('[file]'),
@@ -215,6 +224,7 @@ deleted. To roll back, run coordinator restore undo. To resume after an interrup
   }),
   'restore undo': defineSubcommand({
     summary: 'undo the latest restore and return every node to its previous data',
+    isRecovery: true,
     inheritsOptions: true,
     resumesOutage: true,
     options: {
@@ -264,7 +274,7 @@ the same command again. To roll back, run coordinator restore undo.`,
   state: defineParentCommand({
     group: 'Back up and restore',
     summary: "export, import or refresh the coordinator's state directory; exports include the CA keys",
-    // `state import` needs a new directory.
+    // `state import` may need a new directory.
     ignoresStateFlag: true,
   }),
   'state export': defineSubcommand({
@@ -274,10 +284,15 @@ the same command again. To roll back, run coordinator restore undo.`,
   }),
   'state import': defineSubcommand({
     summary:
-      "import an export, an agent's copy, or the backup s3:latest or s3:NAME into a new state directory",
-    // The operator may yet import a newer copy.
-    agentCopies: 'never',
-    options: { file: positionalArgument('<file>'), passphraseFile, ...bucketOptions },
+      "import an export, an agent's copy, or the backup s3:latest or s3:NAME into a new or outdated state directory",
+    skipsStateBackup: true,
+    options: {
+      file: positionalArgument('<file>'),
+      passphraseFile,
+      ...bucketOptions,
+      discardLocal,
+      yes: yesFlag,
+    },
     examples: [
       'state import /var/lib/etcd-agent/coordinator.state --recovery-file prod.recovery',
       'state import s3:latest --recovery-file prod.recovery --credentials-file s3.ini',
@@ -285,13 +300,15 @@ the same command again. To roll back, run coordinator restore undo.`,
   }),
   'state refresh': defineSubcommand({
     summary: 'update a stale state directory from the agents without changing the cluster',
-    agentCopies: 'never',
+    skipsStateBackup: true,
     options: {
       file: stringOption(
         '-f, --file <file>',
         "topology file with the current addresses; needed if every agent's address has changed",
       ),
+      discardLocal,
       dryRun: dryRunFlag('print the differences without making changes'),
+      yes: yesFlag,
     },
     examples: ['state refresh --dry-run', 'state refresh'],
   }),

@@ -44,13 +44,15 @@ export interface CommandDefinition<Options> {
   interruptMessage?(): string;
   /** Set if the command can resume or undo an operation that stops every member. */
   readonly resumesOutage?: true;
-  /** Skips the backup of a changed state directory that follows a command. Also set it if the command uses none. */
+  /** Set if the command restores service or data. It then catches up with other state directories instead of refusing. */
+  readonly isRecovery?: true;
+  /** Skips the backup of a changed state directory that follows a command, and the warning about a newer copy. */
   readonly skipsStateBackup?: boolean;
   /** When that backup includes the agents' copies. The default is `onChange`, because a dead host delays it. */
   readonly agentCopies?: AgentCopyTrigger;
 }
 
-export type AgentCopyTrigger = 'always' | 'onChange' | 'never';
+export type AgentCopyTrigger = 'always' | 'onChange';
 
 export function defineCommand<Options>(
   definition: CommandDefinition<Options> & TopLevelCommand,

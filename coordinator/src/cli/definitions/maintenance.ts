@@ -151,6 +151,7 @@ export const maintenanceCommands = {
   }),
   'data restore': defineSubcommand({
     summary: 'restore the keys under a prefix from an earlier time or revision, or from a snapshot',
+    isRecovery: true,
     options: {
       prefix: positionalArgument('[prefix]'),
       exact: flagOption('--exact', 'treat the argument as one key instead of a prefix'),
@@ -247,6 +248,7 @@ export const maintenanceCommands = {
   }),
   'alarm disarm': defineSubcommand({
     summary: 'disarm an alarm once its cause is fixed, then test a write on every healthy member',
+    isRecovery: true,
     options: {
       type: positionalArgument('[type]'),
     },

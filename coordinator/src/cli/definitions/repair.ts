@@ -80,6 +80,7 @@ export const repairCommands = {
   }),
   'member replace': defineSubcommand({
     summary: "replace a node's member with a new copy from the rest of the cluster",
+    isRecovery: true,
     options: {
       node: positionalArgument('<node>'),
       dryRun: dryRunFlag('print the safety checks and steps without making changes'),
@@ -109,6 +110,7 @@ export const repairCommands = {
   recover: defineCommand({
     group: 'Repair',
     summary: 'recover from quorum loss with the data that survives on the hosts',
+    isRecovery: true,
     resumesOutage: true,
     options: {
       giveUp: mergeListOptions(
@@ -130,6 +132,7 @@ export const repairCommands = {
   rebuild: defineCommand({
     group: 'Repair',
     summary: 'restore a completely lost cluster on new hosts from its S3 backups',
+    isRecovery: true,
     resumesOutage: true,
     options: {
       ...fromBackup,

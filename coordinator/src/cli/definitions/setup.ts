@@ -218,6 +218,8 @@ new cluster on the same hosts. If a host is unreachable, the command continues w
   env: defineCommand({
     group: 'Set up',
     summary: 'print environment variables for etcdctl',
+    // Shell profiles run this command, so it must not wait for an agent.
+    skipsStateBackup: true,
     options: {},
     examples: ['env', 'env -o json'],
   }),

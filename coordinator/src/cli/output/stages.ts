@@ -6,6 +6,7 @@ import { formatFailure } from './format-failure.js';
 
 interface ShownStage {
   readonly name: string;
+  readonly title?: string;
   readonly nodes: readonly string[];
   readonly steps: readonly string[];
 }
@@ -20,8 +21,8 @@ interface StagesDocument {
 }
 
 export function stageLines(stages: readonly ShownStage[]): string[] {
-  return stages.flatMap(({ name, steps }, at) => [
-    ` ${at + 1}. ${name}`,
+  return stages.flatMap(({ name, title = name, steps }, at) => [
+    ` ${at + 1}. ${title}`,
     ...steps.map((step) => `      ${step}`),
   ]);
 }

@@ -73,6 +73,7 @@ const rerunBy: Readonly<Record<string, readonly string[]>> = {
   '--all': ['snapshot list'],
   '--allow-downtime': ['adopt take', 'adopt undo'],
   '--confirm': ['recover', 'restore'],
+  '--discard-local': ['state import', 'state refresh'],
   '--dry-run': ['migrate'],
   '--exact': ['restore undo'],
   '--overwrite': ['data restore'],

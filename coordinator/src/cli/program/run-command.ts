@@ -11,7 +11,6 @@ import type { CommandContext } from '../../base/context.js';
 import { exitCodes, Failure } from '../../base/failure.js';
 import { setNoticeListener, showNotice } from '../../base/notices.js';
 import { removeTemporaryDirectories } from '../../base/temporary-directories.js';
-import type { AgentCopyTrigger } from '../definitions/define.js';
 import { type CommandDefinition, manualStagesHelpGroup, readOptions } from '../definitions/define.js';
 import { type CliOptions, type CommandName, definitions } from '../definitions/index.js';
 import { outputFormatOption } from '../definitions/shared-options.js';
@@ -47,7 +46,8 @@ export async function runCommand<Name extends CommandName>(name: Name, parsed: C
       // The handler reports a missing or damaged state directory.
       cancellation.outage = await findEarlierOutage(context.stateDir).catch(() => undefined);
     }
-    let view = await handler(context, options);
+    const run = (given: CommandContext) => handler(given, options);
+    let view = await (definition.isRecovery ? runRecovery(context, options, run) : run(context));
     if (definition.renewsCertificates?.(options))
       view = await (await import('../commands/security/certs.js')).withCertificateRenewal(context, view);
     if (view.exit === 'failed') reportOutage(cancellation);
@@ -65,8 +65,23 @@ export async function runCommand<Name extends CommandName>(name: Name, parsed: C
     for (const each of errors) writeStderr(formatFailure(each).text);
     process.exitCode = formatFailure(error).exitCode;
   }
-  if (context?.usedStateDir && !definition.skipsStateBackup)
-    await backUpIfLocked(context, definition.agentCopies);
+  if (!context?.usedStateDir || definition.skipsStateBackup) return;
+  // Load the backup code only if the state directory has a backup key.
+  if (existsSync(join(context.stateDir, 'backup-key.json')))
+    await (await import('../commands/backup/after-change.js')).synchronizeState(
+      context,
+      definition.agentCopies,
+    );
+}
+
+async function runRecovery<T>(
+  context: CommandContext,
+  options: object,
+  run: (context: CommandContext) => Promise<T>,
+): Promise<T> {
+  const { runDespiteOtherDirectories } = await import('../../operations/backup/state/catch-up.js');
+  const dryRun = 'dryRun' in options && options.dryRun === true;
+  return runDespiteOtherDirectories(context, { copies: 'unattended', dryRun }, run);
 }
 
 function reportOutage({ outage }: Cancellation): void {
@@ -137,12 +152,4 @@ async function createContext(
     terminal: processTerminal(),
     cancellation,
   };
-}
-
-/** Loads the backup code only if the command locked a state directory that has a backup key. */
-async function backUpIfLocked(context: CommandContext, trigger: AgentCopyTrigger | undefined): Promise<void> {
-  const { hasLockedStateDir } = await import('../../store/state/state-dir.js');
-  const { stateDir } = context;
-  if (hasLockedStateDir(stateDir) && existsSync(join(stateDir, 'backup-key.json')))
-    await (await import('../commands/backup/after-change.js')).backUpChangedState(context, trigger);
 }

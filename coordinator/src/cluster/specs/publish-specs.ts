@@ -26,6 +26,7 @@ import { saveClusterRecord } from '../record/cluster-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../record/open-cluster.js';
 import { syncRevocations } from '../revocation/revocation.js';
 import { sendMissingSecrets } from '../secrets/send-missing-secrets.js';
+import { findOutdatedState } from '../state-copies/find-newer.js';
 import { compareSpecs, type MissedChange } from './missed-changes.js';
 import { memberSpecs, type SpecInputs, specDigests } from './specs.js';
 
@@ -171,6 +172,9 @@ export async function publishSpecsToAll(...order: Parameters<typeof publishSpecs
   return record;
 }
 
+/** The agents have a newer generation than the state directory. */
+export class StaleStateFailure extends Failure {}
+
 /**
  * Throws Failure if any agent has a newer configuration generation, which means that the cluster was changed from
  * another copy of the state directory.
@@ -178,7 +182,7 @@ export async function publishSpecsToAll(...order: Parameters<typeof publishSpecs
 export function refuseStaleState({ generation }: ClusterRecord, { links }: AgentConnections): void {
   const ahead = links.filter(({ hello }) => hello.generation > generation);
   if (ahead.length === 0) return;
-  throw new Failure({
+  throw new StaleStateFailure({
     exit: 'refused',
     what: `this state directory is stale: it has configuration generation ${generation}`,
     where: ahead.map(
@@ -216,6 +220,7 @@ export async function syncEtcdVersion(
   if (!isSettled(record)) return record;
   const desired = desiredNodes(nodeAddresses, record).map(({ name }) => name);
   if ((await currentEtcdVersion(connections, desired, record)) === record.etcdVersion) return record;
+  if ((await findOutdatedState(state)) !== undefined) return record;
   return state.whileLocked('coordinator check', async () => {
     // Now that we hold the lock, reread the cluster record and topology. Another command may have changed them.
     const now = await readClusterRecord(state);

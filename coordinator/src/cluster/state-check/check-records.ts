@@ -8,6 +8,7 @@ import { backupKeySchema } from '../../store/state/backup-key.js';
 import type { DamagedFile } from '../../store/state/damaged-file.js';
 import { destructionSchema } from '../../store/state/destruction.js';
 import { migrationRecordSchema } from '../../store/state/migration-record.js';
+import { stateHistorySchema } from '../../store/state/plan/state-history.js';
 import {
   clusterRecordSchema,
   etcdBinariesSchema,
@@ -24,7 +25,6 @@ import { releaseDigestSchema } from '../../store/state/release-digests.js';
 import { savedSnapshotSchema } from '../../store/state/saved-snapshots.js';
 import { parseJson } from '../../store/state/state-dir.js';
 import type { StateFiles } from '../../store/state/state-encryption.js';
-import { stateVersionsSchema } from '../../store/state/state-versions.js';
 import { authRecordSchema } from '../auth/auth-drift.js';
 import { ownerSchema } from '../secrets/claim-prefix.js';
 
@@ -35,7 +35,7 @@ const schemas: readonly (readonly [path: RegExp, schema: z.ZodType])[] = [
   [/^snapshots\.json$/, z.array(savedSnapshotSchema)],
   [/^before-adoption\.json$/, originalsSchema],
   [/^backup-key\.json$/, backupKeySchema],
-  [/^state-versions\.json$/, stateVersionsSchema],
+  [/^state-versions\.json$/, stateHistorySchema],
   [/^s3-owner\.json$/, ownerSchema],
   [/^admin\/auth\.json$/, authRecordSchema],
   [/^ca\/adopted\.json$/, adoptedSchema],

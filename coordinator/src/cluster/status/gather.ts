@@ -87,7 +87,7 @@ export async function gatherStatus(
   connections?: AgentConnections,
 ): Promise<ClusterStatusInputs> {
   const facts = await repeatAfterStall(() => gatherClusterFacts(cluster, connections), hasFailedQuery);
-  return { ...facts, stateDir: await gatherStateDirFacts(cluster) };
+  return { ...facts, stateDir: await gatherStateDirFacts(cluster, facts.agents) };
 }
 
 function hasFailedQuery({ agents, observed, unread = [] }: ClusterStatusInputs): boolean {
@@ -168,7 +168,7 @@ export async function gatherClusterFacts(
   return { ...facts, stale: undefined, ...(await staleFacts(cluster, agents.newerSpec)) };
 }
 
-/** The facts about the state directory itself, from local files only. */
+/** The facts about the state directory itself. */
 interface StateDirFacts {
   readonly damage?: { readonly stateDir: string; readonly files: readonly DamagedFile[] };
   readonly exposedKeys: readonly string[];
@@ -178,7 +178,8 @@ interface StateDirFacts {
   readonly copies?: StateCopyFacts | undefined;
 }
 
-async function gatherStateDirFacts(cluster: Cluster): Promise<StateDirFacts> {
+async function gatherStateDirFacts(cluster: Cluster, { reports }: AgentsView): Promise<StateDirFacts> {
+  const labels = reports.flatMap(({ stateCopy }) => stateCopy?.version ?? []);
   const check = () => checkStateDir(cluster.state);
   const files = await (cluster.session?.recent('state files', check) ?? check());
   return {
@@ -187,7 +188,7 @@ async function gatherStateDirFacts(cluster: Cluster): Promise<StateDirFacts> {
     topologyFile: await storedTopologyFile(cluster.state),
     isRebuilding: (await readLostClusterRecord(cluster.state)) !== undefined,
     backup: await stateBackupStatus(cluster).catch(ignoreErrors(DamagedStateFailure)),
-    copies: await gatherStateCopyFacts(cluster.state).catch(ignoreErrors(DamagedStateFailure, FileError)),
+    copies: await gatherStateCopyFacts(cluster, labels).catch(ignoreErrors(DamagedStateFailure, FileError)),
   };
 }
 

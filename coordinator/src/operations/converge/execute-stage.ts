@@ -9,7 +9,7 @@ import { combineNodeFailures } from '../../cluster/link/connect.js';
 import { desiredNodes, readEditedTopology } from '../../cluster/record/bootstrapped-record.js';
 import { loggedActions } from '../../store/audit/logged-actions.js';
 import { rememberConvergeFile } from '../../store/state/converge-file.js';
-import { initBackup } from '../backup/bucket/init-backup.js';
+import { initBackup } from '../backup/state/init-backup.js';
 import { applyChange } from '../change/apply/apply-change.js';
 import { readdressChange, readdressMsMax } from '../change/readdress/readdress-change.js';
 import { resumeRestoreChange } from '../recovery/from-snapshot/resume-change.js';

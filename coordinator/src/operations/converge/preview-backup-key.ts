@@ -5,8 +5,8 @@ import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { readS3Credentials } from '../../cluster/secrets/s3-access.js';
 import { type BackupKey, noDestination, readBackupKey } from '../../store/state/backup-key.js';
-import { testBackupDestination } from '../backup/bucket/init-backup.js';
 import { checkNewRecoveryFile, readRecoveryFile } from '../backup/bucket/recovery-file.js';
+import { testBackupDestination } from '../backup/state/init-backup.js';
 import type { StoredCluster } from './inspect-hosts.js';
 import type { ConvergeRequest } from './request.js';
 

@@ -34,6 +34,8 @@ export interface Change<Observed, Plan, Result> {
    * log cannot be written.
    */
   readonly urgent?: boolean;
+  /** If true for what it has observed, the change runs even if the agents have a newer copy of the state. */
+  endsOutage?(observed: Observed): boolean;
   observe(scope: ResourceScope): Promise<Observed>;
   /** Validates the request and builds the plan. Must have no side effects. */
   plan(observed: Observed): Plan;

@@ -28,6 +28,7 @@ import { refuseDuringAdoption } from './adoption-gate.js';
 import type { Change, ChangeOutcome, ChangeOutline, ResourceScope, RunChangeOptions } from './change.js';
 import { isConfirmedByFlags, promptForConfirmation, requireSeparateConfirmation } from './confirm.js';
 import { refuseDuringDrain } from './drain-gate.js';
+import { checkOutdatedState } from './outdated-gate.js';
 
 export const nothingChangedNotice = 'nothing was changed';
 
@@ -187,13 +188,23 @@ class Run<O, P, R> implements ResourceScope {
 
   private async plan(): Promise<Planned<O, P>> {
     await refuseDuringAdoption(this.state, this.change.duringAdoption);
+    const outdated = await this.findOutdatedState();
+    if (outdated !== undefined && this.change.endsOutage === undefined) throw outdated;
     const observed = await this.change.observe(this);
+    if (outdated !== undefined && this.change.endsOutage?.(observed) === false) throw outdated;
     const plan = this.change.plan(observed);
     this.options.stage?.approve(plan, observed);
     const outline = this.change.outline(plan, observed);
     if (this.change.respectsDrain !== undefined && outline.steps.length > 0 && outline.nodes?.length !== 0)
       await this.refuseDuringDrain(this.change.respectsDrain === true ? undefined : outline.nodes);
     return { observed, plan, outline };
+  }
+
+  /** `runStages` warns once for all the dry runs of its plan. */
+  private async findOutdatedState(): Promise<Failure | undefined> {
+    const { dryRun, stage } = this.options;
+    if (this.change.urgent === true || (dryRun === true && stage !== undefined)) return undefined;
+    return checkOutdatedState(this.context, this.state, dryRun === true);
   }
 
   private async refuseDuringDrain(nodes: readonly string[] | undefined): Promise<void> {

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { silentContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
+import { FakeCluster } from '../recovery/testing/fake-cluster.js';
 import { runStages } from './run-stages.js';
 
 /** Confirms two stages that may each restart `a`. The second stage then plans `effects`. */
@@ -35,6 +36,25 @@ it('asks for confirmation once for all stages of a change', async () => {
     questions: 1,
     acted: ['first', 'second'],
   });
+});
+
+it('runs no stage if a colleague has replaced the cluster while the prompt was open', async () => {
+  const fake = await FakeCluster.create();
+  const prompt = () => fake.updateRecord({ bootstrapId: crypto.randomUUID() }).then(() => 'y');
+  const running = runStages(
+    { ...fake.context, terminal: { show() {}, prompt } },
+    {
+      actions: [],
+      plan: async () => ({
+        stages: [{ name: 'first', effects: [] }],
+        confirmation: { question: 'Continue?' },
+      }),
+      preview: () => '',
+      execute: async () => {},
+    },
+    {},
+  );
+  await expect(running).rejects.toThrow('has replaced the cluster');
 });
 
 it('runs no stage if the operator declines', async () => {

@@ -2,17 +2,22 @@
  * Runs several changes under one plan and one confirmation. Each stage takes the state lock, plans again and writes its
  * own audit record, but stops if its plan exceeds the confirmed one.
  */
+import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
+import { readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { markInterruptedChangeDone } from '../../store/audit/audit-log.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import type { Change, Confirmation, ResourceScope, RunChangeOptions } from './change.js';
 import { isConfirmedByFlags, promptForConfirmation } from './confirm.js';
+import { refuseOutdatedState } from './outdated-gate.js';
 import { declinedFailure, nothingChangedNotice, runChange, withNothingChangedNotice } from './run-change.js';
 
 export interface ChangeStage {
   readonly name: string;
+  /** Replaces the name for the operator, but not in JSON. */
+  readonly title?: string;
   /** The dangerous actions that the stage is allowed to take, such as `restart etcd1`. */
   readonly effects: readonly string[];
 }
@@ -60,6 +65,8 @@ export async function runStages<S extends ChangeStage, P extends StagedPlan<S>>(
   options: Pick<RunChangeOptions, 'dryRun' | 'yes' | 'confirm'>,
 ): Promise<StagedOutcome<P>> {
   const refused = (error: unknown) => Promise.reject(withNothingChangedNotice(error));
+  await refuseOutdatedState(context, options.dryRun === true).catch(refused);
+  const incarnation = await readIncarnation(context.stateDir);
   const plan = await change.plan().catch(refused);
   let done = 0;
   let hasActed = false;
@@ -77,11 +84,19 @@ export async function runStages<S extends ChangeStage, P extends StagedPlan<S>>(
     isConfirmedByFlags(plan.confirmation, options) ||
     (await promptForConfirmation(plan.confirmation, context.terminal));
   if (!(await confirm().catch(refused))) throw declinedFailure();
+  if ((await readIncarnation(context.stateDir)) !== incarnation)
+    throw withNothingChangedNotice(
+      new Failure({
+        exit: 'refused',
+        what: `another command has replaced the cluster in ${context.stateDir} since the plan was made`,
+        ...refusalAdvice.changedConcurrently(),
+      }),
+    );
   await change.recheck?.(plan).catch(refused);
   for (const stage of plan.stages) {
     try {
       if (context.cancellation.requested) throw new Failure({ exit: 'interrupted', what: 'interrupted' });
-      context.terminal.show(`Stage ${done + 1} of ${plan.stages.length}: ${stage.name}`);
+      context.terminal.show(`Stage ${done + 1} of ${plan.stages.length}: ${stage.title ?? stage.name}`);
       await change.execute(stage, {
         approve: (effects) => refuseUnconfirmed(stage, effects),
         onStep: () => {
@@ -126,6 +141,14 @@ export async function withResourceScope<T>(
     execute: async () => {},
   };
   return (await runChange(context, change, previewRunOptions)).observed;
+}
+
+/** No lock is held at the prompt, so a colleague can destroy the cluster and create another in its place. */
+async function readIncarnation(stateDir: string): Promise<string | undefined> {
+  const record = await readClusterRecord(StateDir.unchecked(stateDir)).catch(
+    ignoreErrors(Failure, FileError),
+  );
+  return record?.bootstrapId;
 }
 
 function refuseUnconfirmed(stage: ChangeStage, effects: readonly string[]): void {

@@ -5,9 +5,8 @@
 import { createHash } from 'node:crypto';
 import { instantSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
+import { backupKeyFile } from './state-digest.js';
 import type { StateDir } from './state-dir.js';
-
-const backupKeyFile = 'backup-key.json';
 
 export const noDestination = 'none';
 

@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { readBackupReceipt, stateDigest } from './backup-receipt.js';
+import { readBackupReceipt } from './backup-receipt.js';
+import { stateDigest } from './state-digest.js';
 import { StateDir } from './state-dir.js';
 import { readStateFiles } from './state-files.js';
 

@@ -1,7 +1,7 @@
-/** Records the export and the recovery file that this copy of the state directory wrote. The receipt is not exported. */
+/** Records what this copy of the state directory has done with exports and keys. The receipt is not exported. */
 
 import { ignoreErrors } from '@etcd-agent/platform';
-import { sha256Schema } from '@etcd-agent/protocol';
+import { type StateVersion, sha256Schema, stateVersionSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { Failure } from '../../base/failure.js';
 import type { StateDir } from './state-dir.js';
@@ -13,6 +13,10 @@ const receiptSchema = z.object({
   exported: sha256Schema.optional(),
   /** The absolute path to which the recovery file was written. */
   recoveryFile: z.string().optional(),
+  /** The public key that the last rotation in this directory created. */
+  rotatedTo: z.string().optional(),
+  /** The versions inside backups that the current key may not open, by export time. One that needs no comparison has none. */
+  backups: z.array(z.object({ at: z.string(), version: stateVersionSchema.optional() })).optional(),
 });
 export type LocalReceipt = z.infer<typeof receiptSchema>;
 
@@ -24,4 +28,14 @@ export async function readLocalReceipt(state: StateDir): Promise<LocalReceipt> {
 /** The caller must hold the state lock. */
 export async function updateLocalReceipt(state: StateDir, change: LocalReceipt): Promise<void> {
   await state.writeJson({ ...(await readLocalReceipt(state)), ...change }, fileName);
+}
+
+/** Only the bucket's newest backup matters, so a few entries are enough. */
+export async function labelBackup(
+  state: StateDir,
+  at: string,
+  version: StateVersion | undefined,
+): Promise<void> {
+  const { backups = [] } = await readLocalReceipt(state);
+  await updateLocalReceipt(state, { backups: [...backups, { at, version }].slice(-10) });
 }

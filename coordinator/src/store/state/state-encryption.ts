@@ -139,6 +139,11 @@ export async function decryptStateFiles(
   }
 }
 
+/** Returns undefined if the text is not an export. Only a decryption authenticates the time. */
+export function exportTimeOf(text: string): string | undefined {
+  return encryptedStateSchema.safeParse(parseJson(text)).data?.exportedAt;
+}
+
 function deriveKey(passphrase: string, salt: Buffer): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     scrypt(passphrase.normalize('NFC'), salt, 32, { ...work, maxmem: scryptBytesMax }, (error, key) =>

@@ -3,6 +3,7 @@
  * cover. This module has no side effects.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { compareVersions, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { isMap } from 'yaml';
 import { canonicalAddress, isHttp, urlHost, urlPort } from './addresses.js';
@@ -36,7 +37,8 @@ export function topologyFromSpecs(
     }
   };
 
-  const { dataDir, clientPort, peerPort, listenClient, plaintext, install } = stored.etcd;
+  const { dataDir, clientPort, peerPort, listenClient, plaintext } = stored.etcd;
+  const install = runningRelease(stored.etcd.install, newest);
   const walDir = defaultWalDir(stored, newest, specs);
   const ports = newest.agents.map((agent) => portsOf(agent, newest));
   const agent = { port: shared(ports.map((each) => each.agentPort)) ?? stored.agent.port };
@@ -67,6 +69,19 @@ export function topologyFromSpecs(
   if (names(nodes) !== names(stored.nodes)) update([], { nodes: stored.nodes }, { nodes });
   else for (const [at, node] of nodes.entries()) update(['nodes', at], stored.nodes[at]!, node);
   return isEdited ? document.toString({ lineWidth: 0 }) : text;
+}
+
+/**
+ * Follows an upgrade, so that the next `apply --converge` does not downgrade etcd. A newer stored version is an upgrade
+ * that has yet to run, and a pinned checksum fits only the stored version.
+ */
+function runningRelease(install: TopologyFile['etcd']['install'], { etcd }: MemberSpec) {
+  if (install?.from !== 'release' || install.mirror?.startsWith('http:')) return install;
+  const running = parseEtcdVersion(etcd.version);
+  if (running === undefined || compareVersions(running, parseEtcdVersion(install.version)!) <= 0)
+    return install;
+  const { sha256: _, ...unpinned } = install;
+  return { ...unpinned, version: `${running.major}.${running.minor}.${running.patch}` };
 }
 
 /** Returns the nodes whose etcd settings differ from the topology, for example because an `apply` has not finished. */

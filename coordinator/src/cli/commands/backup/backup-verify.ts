@@ -16,7 +16,8 @@ import {
   checkStateDir,
   checkStateFiles,
 } from '../../../cluster/state-check/check-state.js';
-import { agentCopyStatus, stateBackupStatus } from '../../../cluster/status/backups/state-backup.js';
+import { agentCopyStatus } from '../../../cluster/state-copies/copy-status.js';
+import { stateBackupStatus } from '../../../cluster/status/backups/state-backup.js';
 import { downloadStateBackup, openRecoveryBucket } from '../../../operations/backup/bucket/download-state.js';
 import { newestSnapshot } from '../../../operations/backup/bucket/newest-snapshot.js';
 import { readRecoveryFile } from '../../../operations/backup/bucket/recovery-file.js';

@@ -1,7 +1,7 @@
 /** `coordinator backup init` and `backup state`. */
 
 import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
-import { type NextStep, nextStep } from '../../../base/advice/next-step.js';
+import { type NextStep, nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
@@ -10,11 +10,12 @@ import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { absentKeyWarnings } from '../../../cluster/state-check/check-state.js';
-import { agentCopyStatus, stateBackupStatus } from '../../../cluster/status/backups/state-backup.js';
-import { type BackupInitResult, initBackup } from '../../../operations/backup/bucket/init-backup.js';
+import { agentCopyStatus } from '../../../cluster/state-copies/copy-status.js';
+import { stateBackupStatus } from '../../../cluster/status/backups/state-backup.js';
 import { recoveryFileNotes } from '../../../operations/backup/bucket/recovery-file.js';
 import { uploadStateBackup } from '../../../operations/backup/bucket/upload-state.js';
-import { setNewerCopiesAside } from '../../../operations/backup/state/discard-copies.js';
+import { discardNewerCopies } from '../../../operations/backup/state/discard-copies.js';
+import { type BackupInitResult, initBackup } from '../../../operations/backup/state/init-backup.js';
 import { type AgentCopy, sendStateCopies } from '../../../operations/backup/state/send-copies.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
 import { stateFilePaths } from '../../../store/state/state-files.js';
@@ -38,7 +39,9 @@ export async function backupInitHandler(
       copies,
       outcome === 'rotated' ? 'keeps a copy that the previous recovery file opens' : undefined,
     ),
-    ...newerCopyNotes(copies, context.stateDir),
+    ...(outcome === 'rotated'
+      ? unrotatedCopyNotes(copies, result.unmerged)
+      : newerCopyNotes(newerOf(copies))),
   ];
   if (outcome === 'unchanged') {
     const table = [`${recoveryFile} is already the recovery file of ${name}.`, ...holderLines(copies)];
@@ -60,6 +63,23 @@ export async function backupInitHandler(
       ...(await stepsAfterInit(result, file)),
     ],
   };
+}
+
+/** The rotation cannot know whether the other directory is a colleague's or a thief's. */
+function unrotatedCopyNotes(copies: readonly AgentCopy[], unmerged: string | undefined): OutputNote[] {
+  const holders = newerOf(copies).map(({ holder }) => holder);
+  if (holders.length === 0 && unmerged === undefined) return [];
+  const keep = unmerged === undefined ? 'state refresh' : `state import ${shellQuote(unmerged)}`;
+  return [
+    `warning: the copy on ${holders.join(', ') || 'S3'} has changes from another directory, so it does not have the new key yet`,
+    nextStep(`${coordinator()} ${keep}   # if a colleague made them`),
+    `if the state was stolen: ${coordinator()} certs rotate-ca --stolen   # also replaces that copy`,
+    `otherwise, to give them up: ${coordinator()} backup state --discard-newer`,
+  ];
+}
+
+function newerOf(copies: readonly AgentCopy[]) {
+  return copies.filter((copy) => copy.kind === 'newer');
 }
 
 async function stepsAfterInit(
@@ -101,21 +121,13 @@ export async function backupStateHandler(
         hasLog: cluster.topology.snapshots?.continuous,
       }),
     );
-  let copies = await copyToAgents(context, cluster);
-  const newer = copies.filter(({ kind }) => kind === 'newer').map(({ nodeAddress }) => nodeAddress);
-  if (discardNewer && newer.length > 0) {
-    await setNewerCopiesAside(context, cluster, newer, yes);
-    copies = await copyToAgents(
-      context,
-      cluster,
-      newer.map(({ name }) => name),
-    );
-  }
+  if (discardNewer) await discardNewerCopies(context, cluster, yes);
+  const copies = await copyToAgents(context, cluster);
+  const newer = newerOf(copies);
   // The upload may still fail.
-  for (const note of [...missedCopyNotes(copies), ...newerCopyNotes(copies, stateDir)])
-    terminal.show(String(note));
+  for (const note of [...missedCopyNotes(copies), ...newerCopyNotes(newer)]) terminal.show(String(note));
   const key =
-    bucket === undefined
+    bucket === undefined || newer.length > 0
       ? null
       : await progress.phase('Upload the state', () =>
           cancellation.abortable((signal) => uploadStateBackup(cluster, uploadMsMax, signal)),
@@ -124,19 +136,15 @@ export async function backupStateHandler(
   return {
     document: { kind: 'StateBackup', key, copies: copiesDocument(copies) },
     table: lines.length === 0 ? 'No agent has the current state.' : lines.join('\n'),
-    exit: lines.length === 0 || copies.some(({ kind }) => kind === 'newer') ? 'degraded' : 'ok',
+    exit: lines.length === 0 || newer.length > 0 ? 'degraded' : 'ok',
     notes: absentKeyWarnings(await stateFilePaths(cluster.state)),
   };
 }
 
-async function copyToAgents(
-  { progress }: CommandContext,
-  cluster: Cluster,
-  discarded: readonly string[] = [],
-): Promise<AgentCopy[]> {
+async function copyToAgents({ progress }: CommandContext, cluster: Cluster): Promise<AgentCopy[]> {
   const status = await agentCopyStatus(cluster);
   if (status === 'off' || status === 'suspended') return [];
-  return progress.phase('Copy the state to the agents', () => sendStateCopies(cluster, { discarded }));
+  return progress.phase('Copy the state to the agents', () => sendStateCopies(cluster));
 }
 
 function holderLines(copies: readonly AgentCopy[]): string[] {

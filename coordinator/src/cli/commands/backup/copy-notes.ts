@@ -18,18 +18,10 @@ export function missedCopyNotes(
   ];
 }
 
-/** The advice uses the first newer copy. */
-export function newerCopyNotes(
-  copies: readonly AgentCopy[],
-  stateDir: string,
-  recoveryFile?: string,
-): OutputNote[] {
-  const newer = copies.filter((copy) => copy.kind === 'newer');
-  if (newer[0] === undefined) return [];
-  return [
-    `warning: a newer copy of the state is on ${newer.map(({ nodeAddress }) => nodeAddress.name).join(', ')}`,
-    nextStep(newerCopyAdvice(stateDir, newer[0].nodeAddress.address, newer[0].path, recoveryFile)),
-  ];
+export function newerCopyNotes(newer: Parameters<typeof newerCopyAdvice>[0]): OutputNote[] {
+  if (newer.length === 0) return [];
+  const { what, next } = newerCopyAdvice(newer);
+  return [`warning: ${what}`, nextStep(next)];
 }
 
 export function copiesDocument(copies: readonly AgentCopy[]) {

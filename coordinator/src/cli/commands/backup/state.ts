@@ -1,24 +1,34 @@
+import { join } from 'node:path';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
-import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { newerCopyAdvice } from '../../../base/advice/state-copies.js';
+import { coordinator, rerunCommandWithFlag } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
 import { OutdatedCaFailure } from '../../../cluster/link/missed-rotation.js';
 import { absentKeyWarnings } from '../../../cluster/state-check/check-state.js';
-import { refreshState, type StateRefreshResult } from '../../../operations/backup/state/refresh-state.js';
+import { decryptCopy } from '../../../cluster/state-copies/read-copy.js';
 import {
-  createStateFromFiles,
-  unpackStateExport,
+  newerCopyFile,
+  refreshState,
+  type StateRefreshResult,
+} from '../../../operations/backup/state/refresh-state.js';
+import {
+  type ImportSource,
+  importStateFiles,
+  readStateExport,
   writeStateExport,
 } from '../../../operations/backup/state/transfer-state.js';
+import { readBackupKey } from '../../../store/state/backup-key.js';
+import { readConvergeFile } from '../../../store/state/converge-file.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import { stateFilePaths } from '../../../store/state/state-files.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { withStateDamage } from '../damaged-state.js';
 import { readPassphrase } from '../passphrase.js';
-import { newerCopyNotes } from './copy-notes.js';
+import { backUpChangedState } from './after-change.js';
 
 const agentCopyHint = "an agent's copy has no passphrase; it needs --recovery-file FILE";
 
@@ -35,7 +45,7 @@ export async function exportStateHandler(
     notes: [
       ...absentKeyWarnings(await stateFilePaths(await StateDir.open(context.stateDir))),
       nextStep(`on the other host: coordinator state import ${shellQuote(file)}`),
-      'use only one copy of the state directory from now on: agents reject changes from an outdated copy',
+      'a directory that misses a change needs state refresh; without a recovery file, use only one from now on',
     ],
   };
 }
@@ -44,31 +54,46 @@ export async function importStateHandler(
   context: CommandContext,
   flags: CliOptions<'state import'>,
 ): Promise<CommandView> {
-  const { file } = flags;
-  if (file.startsWith('s3:') && flags.passphraseFile === undefined) {
-    const { backup } = await (await import('./backup-verify.js')).fetchStateBackup(context, file, flags);
-    await createStateFromFiles(context.stateDir, backup.files, backup.name);
-    context.terminal.show(`imported ${backup.name}, the state as of ${backup.at}`);
-  } else
-    await unpackStateExport(context, file, () => passphraseOf(context, flags)).catch((error: unknown) => {
-      throw withKeyAdvice(error, flags);
-    });
-  const result = await refreshState(context, {});
-  const source = result.newer ? ', refreshed from the agents (the export was out of date)' : '';
-  const headline = `State imported to ${context.stateDir}; configuration generation ${result.generation}${source}.`;
+  const { stateDir } = context;
+  const source = await readSource(context, flags);
+  const imported = await importStateFiles(stateDir, source);
+  if (source.name.startsWith('s3:'))
+    context.terminal.show(`imported ${source.name}, the state as of ${source.at}`);
+  // The operator may have chosen an earlier backup on purpose, so the bucket's newest is not read.
+  const request = { copies: 'agents', yes: flags.yes, discardLocal: flags.discardLocal } as const;
+  const result = await refreshState(context, { ...request, ...(imported && { imported }) });
+  if (result.isAhead) await backUpChangedState(context, 'always');
+  const refreshed = result.newer ? ', refreshed from the agents (the export was out of date)' : '';
+  const headline =
+    imported === undefined
+      ? `State imported to ${stateDir}; configuration generation ${result.generation}${refreshed}.`
+      : `${stateDir} already had this cluster's state, and ${result.newer ? 'was updated:' : 'is unchanged.'}`;
   // A damaged export is still imported, because it may hold the only copy of the other files.
-  return withStateDamage(
-    context.stateDir,
-    viewOf('StateImport', context, headline, { ...result, notes: [] }, flags.recoveryFile),
+  return withStateDamage(stateDir, viewOf('StateImport', context, headline, { ...result, notes: [] }));
+}
+
+async function readSource(context: CommandContext, flags: CliOptions<'state import'>): Promise<ImportSource> {
+  const { file } = flags;
+  if (file.startsWith('s3:') && flags.passphraseFile === undefined)
+    return (await (await import('./backup-verify.js')).fetchStateBackup(context, file, flags)).backup;
+  return readStateExport(context, file, (text) => passphraseOf(context, flags, text)).catch(
+    (error: unknown) => {
+      throw withKeyAdvice(error, flags);
+    },
   );
 }
 
 /** An agent's copy, or a state backup that was downloaded by other means, is opened with the passphrase in the recovery file. */
 async function passphraseOf(
-  { terminal }: CommandContext,
+  { terminal, stateDir }: CommandContext,
   flags: CliOptions<'state import'>,
+  text: string,
 ): Promise<string> {
-  if (flags.recoveryFile === undefined && flags.passphraseFile === undefined) terminal.show(agentCopyHint);
+  if (flags.recoveryFile === undefined && flags.passphraseFile === undefined) {
+    const existing = StateDir.unchecked(stateDir);
+    if ((await decryptCopy(text, existing)) !== undefined) return (await readBackupKey(existing))!.passphrase;
+    terminal.show(agentCopyHint);
+  }
   if (!usesRecoveryFile(flags)) return readPassphrase(flags.passphraseFile, { confirm: false });
   const { readRecoveryFile } = await import('../../../operations/backup/bucket/recovery-file.js');
   return (await readRecoveryFile(flags.recoveryFile!)).passphrase;
@@ -95,10 +120,15 @@ export async function refreshStateHandler(
   request: CliOptions<'state refresh'>,
 ): Promise<CommandView> {
   const result = await refreshState(context, request);
+  if (result.isAhead && !request.dryRun) await backUpChangedState(context, 'always');
+  const unchanged =
+    result.newerCopies.length > 0
+      ? 'The state directory was not refreshed.'
+      : `No agent reported a configuration newer than generation ${result.generation}.`;
   const headline = result.newer
     ? `The state directory ${request.dryRun ? 'would be' : 'was'} refreshed from the agents:`
-    : `No agent reported a configuration newer than generation ${result.generation}.`;
-  return viewOf('StateRefresh', context, headline, result);
+    : unchanged;
+  return viewOf('StateRefresh', context, headline, result, request.dryRun);
 }
 
 function viewOf(
@@ -106,24 +136,56 @@ function viewOf(
   { stateDir }: CommandContext,
   headline: string,
   result: StateRefreshResult,
-  recoveryFile?: string,
+  dryRun = false,
 ): CommandView {
-  const { generation, newer, changes, silent, notes } = result;
+  const { generation, newer, changes, silent, notes, conflict, previousFiles } = result;
   const unreachable = silent.map(({ failure }) => failure.parts.what);
-  const newerCopies = result.newerCopies.map(({ nodeAddress }) => nodeAddress.name);
+  const newerCopies = result.newerCopies.map(({ holder }) => holder);
+  const topologyFile = shellQuote(readConvergeFile(stateDir) ?? 'cluster.yaml');
   return {
-    document: { kind, state: stateDir, generation, newer, changes, unreachable, newerCopies },
-    table: [headline, ...changes.map((change) => `  ${change}`)].join('\n'),
+    document: {
+      ...{ kind, state: stateDir, generation, newer, changes, unreachable, newerCopies },
+      conflict,
+      previousFiles: previousFiles ?? null,
+    },
+    table: [headline, ...changes.map((change) => `  ${change}`), ...conflict].join('\n'),
     exit: silent.length > 0 ? 'unreachable' : newerCopies.length > 0 ? 'degraded' : 'ok',
     notes: [
       ...unreachable.map((what) => `warning: ${what}`),
-      ...(newer ? [notRefreshed] : []),
+      ...(newer && !result.hasCopy ? [notRefreshed] : []),
       ...notes,
-      ...(newerCopies.length > 0
-        ? newerCopyNotes(result.newerCopies, stateDir, recoveryFile)
-        : nextSteps(result)),
+      ...(previousFiles === undefined ? [] : [`the previous files are in ${previousFiles}`]),
+      ...(result.hasNewTopology && !dryRun
+        ? [
+            `an older topology file would undo these changes; renew it: ${coordinator()} topology > ${topologyFile}`,
+          ]
+        : []),
+      ...(newerCopies.length > 0 ? choiceNotes(stateDir, result, dryRun) : nextSteps(result)),
     ],
   };
+}
+
+function choiceNotes(
+  stateDir: string,
+  { newerCopies, conflict }: StateRefreshResult,
+  dryRun: boolean,
+): OutputNote[] {
+  const keepLocal = `${coordinator()} backup state --discard-newer`;
+  const readable = newerCopies.filter(({ relation }) => relation !== 'unknown');
+  if (conflict.length > 0 || readable.length > 0)
+    return [
+      `warning: ${newerCopyAdvice(readable).what}`,
+      'these changes cannot be merged; either choice keeps the certificates and revocations of both sides',
+      nextStep(`${rerunCommandWithFlag('--discard-local')}   # takes the copy's configuration`),
+      `or, to keep this directory's configuration: ${keepLocal}`,
+    ];
+  const { what, cause, next } = newerCopyAdvice(newerCopies);
+  const importCopy = `${coordinator()} state import ${shellQuote(join(stateDir, newerCopyFile))} --recovery-file FILE   # with the newer recovery file`;
+  return [
+    `warning: ${what}; ${cause}`,
+    nextStep(dryRun ? next : importCopy),
+    `if no colleague has a recovery file that opens it: ${keepLocal}`,
+  ];
 }
 
 function nextSteps({ silent, responded }: StateRefreshResult): OutputNote[] {
@@ -160,4 +222,4 @@ function nextSteps({ silent, responded }: StateRefreshResult): OutputNote[] {
 }
 
 const notRefreshed =
-  'warning: CA keys, client certificates and the topology keys pki, dns, ips and etcd.install are not refreshed; if they have changed, import a newer export';
+  'warning: CA keys, client certificates and the topology keys pki, dns, ips and etcd.install need a copy of the state, and no agent supplied one; if they have changed, import a newer export';

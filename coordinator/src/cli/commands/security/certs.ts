@@ -8,6 +8,7 @@ import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
 import { failedAgentNotes } from '../../../cluster/agents/query-agents.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
+import { findOutdatedState } from '../../../cluster/state-copies/find-newer.js';
 import { gatherCertificates } from '../../../cluster/status/gather-certificates.js';
 import {
   type CertificateView,
@@ -15,6 +16,7 @@ import {
   certificateRows,
   renewalCommands,
 } from '../../../cluster/status/security/certificates.js';
+import { outdatedStateNotes } from '../../../operations/runner/outdated-gate.js';
 import { formatNumberedSteps, resultOfChange, runChange } from '../../../operations/runner/run-change.js';
 import {
   type CertificateRenewalResult,
@@ -22,6 +24,7 @@ import {
   RenewCertificatesChange,
 } from '../../../operations/security/certificates/renew.js';
 import { renewalTimerNotes } from '../../../operations/security/certificates/renewal-timer.js';
+import { StateDir } from '../../../store/state/state-dir.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
 import { withStateDamage } from '../damaged-state.js';
@@ -45,6 +48,9 @@ export async function certsRenewHandler(
   context: CommandContext,
   { dryRun, ...request }: CliOptions<'certs renew'>,
 ): Promise<CommandView> {
+  const outdated =
+    request.due && !dryRun ? await findOutdatedState(await StateDir.open(context.stateDir)) : undefined;
+  if (outdated !== undefined) return skippedRenewalView(context, outdated);
   const outcome = await runChange(context, new RenewCertificatesChange(context, request), { dryRun });
   const { steps, notes } = outcome;
   if (dryRun)
@@ -67,6 +73,23 @@ export async function certsRenewHandler(
     table: rows.length === 0 ? 'no certificate was renewed' : certificateTable(rows),
     exit: missed.length === 0 && agentsWait === undefined ? 'ok' : 'degraded',
     notes: renewalNotes(renewed),
+  };
+}
+
+/** The daily timer of a spare directory leaves the renewal to the directory that is up to date. */
+async function skippedRenewalView(context: CommandContext, outdated: Failure): Promise<CommandView> {
+  return {
+    document: {
+      kind: 'CertsRenew',
+      renewed: [],
+      missed: [],
+      agentsWait: null,
+      kept: [],
+      skipped: outdated.message,
+    },
+    table: 'no certificate was renewed',
+    exit: (await isRenewalDue(context)) ? 'degraded' : 'ok',
+    notes: outdatedStateNotes(outdated),
   };
 }
 

@@ -4,12 +4,15 @@ import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
+import { runDespiteOtherDirectories } from '../../../operations/backup/state/catch-up.js';
 import { formatNumberedSteps, resultOfChange, runChange } from '../../../operations/runner/run-change.js';
 import type { CaRotationRequest } from '../../../operations/security/ca-rotation/plan/plan-rotation.js';
 import { CaRotationChange } from '../../../operations/security/ca-rotation/rotation-change.js';
 import { certificateRedeploySteps } from '../../../operations/security/clients/plan/deployment.js';
 import { currentMonitorCertificates, monitorExportCommand } from '../../../store/ca/monitor.js';
 import { rotatedAuthorities } from '../../../store/ca/plan/rotation-stages.js';
+import { readRotation } from '../../../store/ca/rotation-record.js';
+import { StateDir } from '../../../store/state/state-dir.js';
 import type { CliOptions } from '../../definitions/index.js';
 
 export async function rotateCaHandler(
@@ -18,7 +21,12 @@ export async function rotateCaHandler(
 ): Promise<CommandView> {
   const action = options.finish ? 'finish' : options.abort ? 'abort' : 'rotate';
   const request: CaRotationRequest = { action, authorities: options.authorities, stolen: options.stolen };
-  const outcome = await runChange(context, new CaRotationChange(context, request), options);
+  const rotate = (given: CommandContext) => runChange(given, new CaRotationChange(given, request), options);
+  // A thief's copy could supply the keys of the new CAs, so only the member specs are taken over.
+  const isStolen = options.stolen || (await readRotation(await StateDir.open(context.stateDir)))?.stolen;
+  const outcome = await (isStolen
+    ? runDespiteOtherDirectories(context, { copies: 'none', dryRun: options.dryRun }, rotate)
+    : rotate(context));
   const {
     steps,
     notes,

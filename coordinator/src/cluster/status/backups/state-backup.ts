@@ -2,8 +2,9 @@
 
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { destinationDigest, noDestination, readBackupKey } from '../../../store/state/backup-key.js';
-import { readBackupReceipt, readStateDigest } from '../../../store/state/backup-receipt.js';
-import { readStateVersions } from '../../../store/state/state-versions.js';
+import { readBackupReceipt } from '../../../store/state/backup-receipt.js';
+import { stateDigest } from '../../../store/state/state-digest.js';
+import { readDigestedFiles } from '../../../store/state/state-files.js';
 import { readLostClusterRecord } from '../../record/bootstrapped-record.js';
 import type { Cluster } from '../../record/open-cluster.js';
 
@@ -39,18 +40,8 @@ export async function stateBackupStatus({
   };
   if (key === undefined) return { state: 'noKey', ...details };
   if (lost !== undefined) return { state: 'suspended', ...details };
-  const isCurrent = receipt.sha256 === (await readStateDigest(state));
+  const isCurrent = receipt.sha256 === stateDigest(await readDigestedFiles(state));
   return { state: isCurrent ? 'current' : 'pending', ...details };
-}
-
-/** Compares the state with the last version that was offered to the agents. */
-export async function agentCopyStatus({
-  state,
-}: Cluster): Promise<'off' | 'suspended' | 'changed' | 'unchanged'> {
-  const versions = await readStateVersions(state);
-  if (versions === undefined || (await readBackupKey(state)) === undefined) return 'off';
-  if ((await readLostClusterRecord(state)) !== undefined) return 'suspended';
-  return versions.at(-1)?.digest === (await readStateDigest(state)) ? 'unchanged' : 'changed';
 }
 
 export function outdatedRecoveryFile(status: StateBackupStatus): { cause: string; next: string } {

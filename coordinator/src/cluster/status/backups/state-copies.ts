@@ -4,37 +4,51 @@ import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import type { StateVersion } from '@etcd-agent/protocol';
 import { localDisk } from '../../../base/local-disk.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
-import { readStateDigest } from '../../../store/state/backup-receipt.js';
 import { readLocalReceipt } from '../../../store/state/local-receipt.js';
+import { type ComparedCopy, planPush } from '../../../store/state/plan/plan-sync.js';
+import { stateDigest, stateVersionsFile } from '../../../store/state/state-digest.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
-import { extendVersions, readStateVersions } from '../../../store/state/state-versions.js';
+import { readDigestedFiles } from '../../../store/state/state-files.js';
+import type { Cluster } from '../../record/open-cluster.js';
+import { findNewerCopies, noteComparedCopies } from '../../state-copies/find-newer.js';
 
 export interface StateCopyFacts {
-  readonly stateDir: string;
   readonly digest: string;
   readonly hasKey: boolean;
   readonly isExported: boolean;
-  /** Ends with the current version. Undefined if the agents receive no copies. */
-  readonly versions: readonly StateVersion[] | undefined;
+  readonly hasAgentCopies: boolean;
+  readonly newer: readonly Pick<ComparedCopy, 'holder' | 'relation'>[];
   /** Set while the recovery file is where it was written. */
   readonly recoveryFile: string | undefined;
 }
 
-/** Returns undefined for a playground, whose state needs no copy. */
-export async function gatherStateCopyFacts(state: StateDir): Promise<StateCopyFacts | undefined> {
+/**
+ * Returns undefined for a playground, whose state needs no copy.
+ * @param labels the versions that the agents report
+ */
+export async function gatherStateCopyFacts(
+  cluster: Cluster,
+  labels: readonly StateVersion[],
+): Promise<StateCopyFacts | undefined> {
+  const { state, session } = cluster;
+  noteComparedCopies();
   if (await isPlayground(state)) return undefined;
-  const digest = await readStateDigest(state);
+  const files = await readDigestedFiles(state);
+  const digest = stateDigest(files);
   const key = await readBackupKey(state);
-  const versions = key && (await readStateVersions(state));
   const { exported, recoveryFile } = await readLocalReceipt(state);
   const isInPlace =
     key !== undefined && recoveryFile !== undefined && (await contains(recoveryFile, key.recipient));
+  const labelled = labels.map((version) => ({ holder: '', copy: { kind: 'known', version } as const }));
+  const find = async () =>
+    (await findNewerCopies(cluster)).newer.map(({ holder, relation }) => ({ holder, relation }));
+  const mayBeOutdated = key !== undefined && planPush(files, labelled).newer.length > 0;
   return {
-    stateDir: state.path,
     digest,
     hasKey: key !== undefined,
     isExported: exported === digest,
-    versions: versions && extendVersions(versions, digest),
+    hasAgentCopies: key !== undefined && stateVersionsFile in files,
+    newer: mayBeOutdated ? await (session?.recent(`newer copies ${digest}`, find) ?? find()) : [],
     recoveryFile: isInPlace ? recoveryFile : undefined,
   };
 }

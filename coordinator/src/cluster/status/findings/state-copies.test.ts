@@ -6,10 +6,10 @@ const previous = { counter: 1, digest: 'previous' };
 const current = { counter: 2, digest: 'current' };
 const holding = (version: object | null) =>
   ({ report: { stateCopy: { version, path: '/copy' } } }) as Staged[string];
-const withKey = { hasKey: true, versions: [previous, current] };
+const withKey = { hasKey: true, hasAgentCopies: true };
 
 function diagnosed(staged: Staged, copies: object, backup?: object) {
-  const stateDir = { copies: { stateDir: '/state', digest: 'current', ...copies }, backup };
+  const stateDir = { copies: { digest: 'current', newer: [], ...copies }, backup };
   const { problems, exit } = diagnosisOf(staged, { stateDir });
   const notes = problems.filter(({ id }) => id === 'stateNotBackedUp');
   return { exit, notes: notes.map((note) => [note.cause, ...actionTexts(note)].join('\n')) };
@@ -31,9 +31,9 @@ test.each<[string, Staged, object, object | undefined, string]>([
   [
     'an agent has a newer copy',
     { n0: holding(current), n1: holding({ counter: 3, digest: 'next' }) },
-    withKey,
-    undefined,
-    'n1 has a newer copy',
+    { ...withKey, newer: [{ holder: 'n1', relation: 'behind' }] },
+    { state: 'pending' },
+    'is behind: a newer copy of the state is on n1\ncoordinator state refresh',
   ],
   [
     'the recovery file was not moved',

@@ -2,7 +2,6 @@
 import { type Actions, problemOf, taskAction } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { newerCopyAdvice } from '../../../base/advice/state-copies.js';
-import { isNewerCopy } from '../../../store/state/state-versions.js';
 import type { StateCopyFacts } from '../backups/state-copies.js';
 import type { ClusterSummary } from '../cluster-summary.js';
 import { advisedActions, coordinatorAction } from './actions.js';
@@ -16,10 +15,21 @@ interface Gap {
 
 /** Returns at most one note. */
 export function findMissingStateCopy({ facts }: ClusterSummary): ClusterProblem[] {
-  const gap = bucketGap(facts) ?? copyGap(facts) ?? recoveryFileGap(facts.stateDir?.copies);
+  const gap =
+    newerCopyGap(facts.stateDir?.copies) ??
+    bucketGap(facts) ??
+    copyGap(facts) ??
+    recoveryFileGap(facts.stateDir?.copies);
   if (gap === undefined) return [];
   const consequence = 'Losing this host could lose the CAs';
   return [problemOf('stateNotBackedUp', { severity: 'note', consequence, ...gap })];
+}
+
+function newerCopyGap(copies: StateCopyFacts | undefined): Gap | undefined {
+  if (copies === undefined || copies.newer.length === 0) return undefined;
+  const { what, next } = newerCopyAdvice(copies.newer);
+  const consequence = 'Only recoveries can run from this directory';
+  return { cause: what, consequence, actions: advisedActions(next) };
 }
 
 /** The agents' copies do not replace the bucket's, which also survives the loss of every host. */
@@ -30,24 +40,15 @@ function bucketGap({ stateDir }: ClusterSummary['facts']): Gap | undefined {
   return { cause, actions: advisedActions(refusalAdvice.noRecoveryFile().next) };
 }
 
-function copyGap({ stateDir, record, agents, cluster, stale }: ClusterSummary['facts']): Gap | undefined {
+function copyGap({ stateDir, record, agents, stale }: ClusterSummary['facts']): Gap | undefined {
   if (stateDir?.copies === undefined || stateDir.isRebuilding || record?.completedAt === undefined)
     return undefined;
-  const { digest, versions, hasKey, isExported } = stateDir.copies;
-  const copies = agents.reports.flatMap(({ node, stateCopy }) => (stateCopy ? [{ node, ...stateCopy }] : []));
-  const newer = versions && copies.find(({ version }) => version !== null && isNewerCopy(version, versions));
-  if (newer !== undefined) {
-    const { address } = cluster.nodeAddresses.find(({ name }) => name === newer.node)!;
-    return {
-      cause: `${newer.node} has a newer copy of the state directory`,
-      consequence: 'Changes that you make here are not copied to the agents',
-      actions: advisedActions(newerCopyAdvice(stateDir.copies.stateDir, address, newer.path)),
-    };
-  }
+  const { digest, hasAgentCopies, hasKey, isExported } = stateDir.copies;
+  const copies = agents.reports.flatMap(({ stateCopy }) => stateCopy ?? []);
   if (isExported || stateDir.backup?.state === 'current' || stale !== undefined) return undefined;
   if (copies.some(({ version }) => version?.digest === digest)) return undefined;
   const cause = 'the CA keys have no current copy in a bucket, on an agent or in an export';
-  if (versions === undefined) {
+  if (!hasAgentCopies) {
     const { next } = hasKey ? refusalAdvice.enableAgentCopies() : refusalAdvice.noRecoveryFile();
     return { cause, actions: advisedActions(next) };
   }

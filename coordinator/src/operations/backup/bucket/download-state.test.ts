@@ -4,8 +4,8 @@ import { encryptStateFiles } from '../../../store/state/state-encryption.js';
 import { readStateFiles } from '../../../store/state/state-files.js';
 import { addBucket } from '../../recovery/testing/fake-bucket.js';
 import { FakeCluster } from '../../recovery/testing/fake-cluster.js';
+import { initBackup } from '../state/init-backup.js';
 import { downloadStateBackup, openRecoveryBucket } from './download-state.js';
-import { initBackup } from './init-backup.js';
 import { readRecoveryFile } from './recovery-file.js';
 
 const earlier = '2020-01-01T00:00:00.000Z';

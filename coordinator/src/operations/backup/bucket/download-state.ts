@@ -26,11 +26,11 @@ export interface StateBackup {
   readonly files: StateFiles;
 }
 
-interface Listed extends Omit<StateBackup, 'files'> {
+export interface Listed extends Omit<StateBackup, 'files'> {
   readonly key: string;
 }
 
-const backupBytesMax = 256 * 1024 ** 2;
+export const backupBytesMax = 256 * 1024 ** 2;
 /** Limits the search for an intact backup, because each attempt derives a key for half a second. */
 const attemptsMax = 20;
 
@@ -103,7 +103,7 @@ export async function downloadStateBackup(
 }
 
 /** Returns the backups, newest first. */
-async function listBackups(bucket: Bucket, cluster: string): Promise<Listed[]> {
+export async function listBackups(bucket: Bucket, cluster: string): Promise<Listed[]> {
   const prefix = stateBackupPrefix(bucket.destination, cluster);
   return (await bucket.list(prefix))
     .flatMap(({ key }) => {

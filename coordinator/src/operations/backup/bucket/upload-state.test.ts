@@ -1,11 +1,12 @@
 import { stateBackupObjectKey } from '@etcd-agent/offsite/formats';
 import { beforeEach, expect, it } from 'vitest';
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';
-import { readBackupReceipt, saveBackupReceipt, stateDigest } from '../../../store/state/backup-receipt.js';
+import { readBackupReceipt, saveBackupReceipt } from '../../../store/state/backup-receipt.js';
+import { stateDigest } from '../../../store/state/state-digest.js';
 import { readStateFiles } from '../../../store/state/state-files.js';
 import { addBucket, type FakeBucket } from '../../recovery/testing/fake-bucket.js';
 import { FakeCluster } from '../../recovery/testing/fake-cluster.js';
-import { initBackup } from './init-backup.js';
+import { initBackup } from '../state/init-backup.js';
 import { uploadStateBackup } from './upload-state.js';
 
 const times = Array.from({ length: 51 }, (_, at) => new Date(Date.UTC(2020, 0, at + 1)).toISOString());

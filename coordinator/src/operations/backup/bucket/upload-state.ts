@@ -1,15 +1,22 @@
 /** Uploads the sealed state directory to the bucket, and prunes earlier uploads. */
 import { stateBackupObjectKey } from '@etcd-agent/offsite/formats';
+import { newerCopyAdvice } from '../../../base/advice/state-copies.js';
 import { Failure } from '../../../base/failure.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { claimBucketPrefix } from '../../../cluster/secrets/claim-prefix.js';
-import { offsiteFailure, readS3Credentials, readS3Destination } from '../../../cluster/secrets/s3-access.js';
+import { offsiteFailure } from '../../../cluster/secrets/s3-access.js';
 import { readIntactStateFiles } from '../../../cluster/state-check/check-state.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
-import { readBackupReceipt, saveBackupReceipt, stateDigest } from '../../../store/state/backup-receipt.js';
+import { readBackupReceipt, saveBackupReceipt } from '../../../store/state/backup-receipt.js';
+import { planPush } from '../../../store/state/plan/plan-sync.js';
+import { stateDigest } from '../../../store/state/state-digest.js';
 import { encryptStateFiles } from '../../../store/state/state-encryption.js';
+import { openStateBucket, readBucketCopy } from './bucket-copy.js';
 
 const uploadsKept = 50;
+
+/** The bucket's newest backup may have changes that the state directory lacks. */
+export class NewerBackupFailure extends Failure {}
 
 /**
  * Returns the object's key. Requires an S3 destination and a backup key. A failure is recorded for `status`. The state
@@ -43,18 +50,20 @@ export async function uploadStateBackup(
   }
 }
 
-async function upload({ state, topology }: Cluster, startTimeout: () => AbortSignal): Promise<string> {
-  const settings = topology.snapshots!.s3!;
-  const { Bucket } = await import('@etcd-agent/offsite');
-  const destination = await readS3Destination(settings);
-  const credentials = await readS3Credentials(settings.stateCredentialsFile ?? settings.credentialsFile);
-  const connect = () => new Bucket(destination, credentials, { signal: startTimeout(), attempts: 2 });
+async function upload(cluster: Cluster, startTimeout: () => AbortSignal): Promise<string> {
+  const { state, topology } = cluster;
+  const connect = await openStateBucket(cluster, startTimeout);
   await claimBucketPrefix(state, connect(), topology.name);
+  const newest = await readBucketCopy(cluster, connect());
   const { files, backupKey, at } = await state.whileLocked('coordinator backup state', async () => ({
     files: await readIntactStateFiles(state),
     backupKey: await readBackupKey(state),
-    at: new Date().toISOString(),
+    // The name orders the backups, and the clock of another directory's host may be ahead.
+    at: new Date(Math.max(Date.now(), newest === undefined ? 0 : Date.parse(newest.at) + 1)).toISOString(),
   }));
+  const { newer } = planPush(files, newest === undefined ? [] : [newest]);
+  if (newer.length > 0) throw new NewerBackupFailure({ exit: 'degraded', ...newerCopyAdvice(newer) });
+  const { destination } = connect();
   const key = stateBackupObjectKey(destination, topology.name, at);
   const encrypted = await encryptStateFiles(files, topology.name, backupKey!.passphrase, at);
   // Deriving the key takes seconds on a busy host, which must not count toward the bucket's timeout.

@@ -4,12 +4,12 @@ import { beforeEach, expect, it } from 'vitest';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { stateBackupStatus } from '../../../cluster/status/backups/state-backup.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
-import { readStateVersions, stateVersionsFile } from '../../../store/state/state-versions.js';
+import { stateVersionsFile } from '../../../store/state/state-digest.js';
 import { addBucket, type FakeBucket } from '../../recovery/testing/fake-bucket.js';
 import { FakeCluster } from '../../recovery/testing/fake-cluster.js';
 import { replaceDuringTest } from '../../recovery/testing/test-state.js';
+import { readRecoveryFile } from '../bucket/recovery-file.js';
 import { initBackup } from './init-backup.js';
-import { readRecoveryFile } from './recovery-file.js';
 
 let fake: FakeCluster;
 let bucket: FakeBucket;
@@ -59,17 +59,26 @@ it('adds a later bucket to the recovery file, and keeps its key and its other li
   expect(await init()).toMatchObject({ outcome: 'unchanged' });
 });
 
-it("a key from an earlier release enables the agents' copies only with its recovery file, and not by a rotation", async () => {
-  const { state } = fake.cluster;
-  await init();
-  expect(await readStateVersions(state)).toEqual([]);
-  await state.remove(stateVersionsFile);
-  await expect(init(`${bucket.recoveryFile}.typo`)).rejects.toThrow('already has');
-  await rotate(`${bucket.recoveryFile}.next`);
-  expect(await readStateVersions(state)).toBeUndefined();
-  await init(`${bucket.recoveryFile}.next`);
-  expect(await readStateVersions(state)).toEqual([]);
-});
+it.each([true, false])(
+  'disabled copies return only on request, and not by a rotation or a new bucket (bucket from the start: %s)',
+  async (hasBucket) => {
+    const { state } = fake.cluster;
+    const next = `${bucket.recoveryFile}.next`;
+    const isEnabled = async () => (await state.text(stateVersionsFile)) !== undefined;
+    const topology = (await state.text('cluster.yaml'))!;
+    if (!hasBucket) await fake.extendTopology('');
+    await init();
+    expect(await isEnabled()).toBe(true);
+    await state.remove(stateVersionsFile);
+    await expect(init(`${bucket.recoveryFile}.typo`)).rejects.toThrow('already has');
+    await rotate(next);
+    await state.write(topology, 'cluster.yaml');
+    if (!hasBucket) expect(await init(next)).toMatchObject({ outcome: 'updated' });
+    expect(await isEnabled()).toBe(false);
+    await init(next);
+    expect(await isEnabled()).toBe(true);
+  },
+);
 
 it('never overwrites a file', async () => {
   writeFileSync(bucket.recoveryFile, 'another key');

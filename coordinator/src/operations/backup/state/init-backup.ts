@@ -12,6 +12,7 @@ import { readEditedTopology } from '../../../cluster/record/bootstrapped-record.
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';
 import { claimBucketPrefix, refuseClaimedPrefix } from '../../../cluster/secrets/claim-prefix.js';
 import { offsiteFailure, readS3Credentials, readS3Destination } from '../../../cluster/secrets/s3-access.js';
+import { findOutdatedState } from '../../../cluster/state-copies/find-newer.js';
 import { appendAuditEntry } from '../../../store/audit/audit.js';
 import {
   type BackupKey,
@@ -23,7 +24,8 @@ import {
 import { updateLocalReceipt } from '../../../store/state/local-receipt.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { enableAgentCopies } from '../../../store/state/state-versions.js';
-import { addRecoveryDestination, readRecoveryFile, writeRecoveryFile } from './recovery-file.js';
+import { addRecoveryDestination, readRecoveryFile, writeRecoveryFile } from '../bucket/recovery-file.js';
+import { mergeBeforeKeyRotation, saveUnderNewKey } from './discard-copies.js';
 
 export interface BackupInitRequest {
   readonly recoveryFile: string;
@@ -38,6 +40,8 @@ export interface BackupInitResult {
   readonly outcome: 'created' | 'rotated' | 'updated' | 'unchanged';
   readonly recipient: string;
   readonly hasBucket: boolean;
+  /** After a rotation: the file that keeps another directory's changes, which this one lacks. */
+  readonly unmerged?: string | undefined;
 }
 
 export async function initBackup(
@@ -53,15 +57,18 @@ export async function initBackup(
   const hasBucket = settings !== undefined;
   return state.whileLocked('coordinator backup init', async () => {
     const existing = await readBackupKey(state);
+    const outdated = rotate ? undefined : await findOutdatedState(state);
+    if (outdated !== undefined) throw outdated;
+    const newer = rotate && existing !== undefined ? await mergeBeforeKeyRotation(cluster) : [];
     const { recipient, outcome } =
       existing === undefined || rotate
         ? await createKey(context, cluster, settings, request.recoveryFile, existing)
         : await reuseKey(context, cluster, settings, request.recoveryFile, existing);
-    // A user of S3 may keep the state away from the hosts on purpose, and a rotation is no change of mind.
-    const enabledCopies = !(outcome === 'rotated' && hasBucket) && (await enableAgentCopies(state));
+    // The operator may have disabled the copies, and neither a rotation nor a new bucket is a change of mind.
+    const enabledCopies = outcome === 'unchanged' && (await enableAgentCopies(state));
     if (outcome !== 'unchanged' || enabledCopies)
       await appendAuditEntry(state, { action: 'backup init', outcome: 'ok', detail: { recipient, rotate } });
-    return { cluster, outcome, recipient, hasBucket };
+    return { cluster, outcome, recipient, hasBucket, unmerged: await saveUnderNewKey(cluster, newer) };
   });
 }
 
@@ -85,7 +92,10 @@ async function createKey(
   const passphrase = randomBytes(24).toString('base64url');
   const recovery = { identity, recipient, passphrase, cluster: topology.name, destination };
   await writeRecoveryFile(recoveryFile, recovery, stateDir);
-  await updateLocalReceipt(state, { recoveryFile: resolve(recoveryFile) });
+  await updateLocalReceipt(state, {
+    recoveryFile: resolve(recoveryFile),
+    ...(previous && { rotatedTo: recipient }),
+  });
   // Once the key exists, a resumed `apply --converge` skips this stage.
   if (previous === undefined) await enableAgentCopies(state);
   await saveBackupKey(state, {

@@ -3,12 +3,15 @@
  * directory was copied.
  */
 import { readCertificate } from '@etcd-agent/pki';
-import type { AdoptionStatus, AgentMethods, MemberSpec, Revocations, RpcResult } from '@etcd-agent/protocol';
+import type { AdoptionStatus, MemberSpec, Revocations } from '@etcd-agent/protocol';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { connectToAgents, type FailedAgent } from '../../../cluster/agents/query-agents.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import { dialNode, matchesCertificatePin, type NodeLink } from '../../../cluster/link/dial-node.js';
 import { type Cluster, clusterLinkCredentials } from '../../../cluster/record/open-cluster.js';
+import { agentCopyStatus } from '../../../cluster/state-copies/copy-status.js';
+import { type AgentStateCopy, readAgentCopy } from '../../../cluster/state-copies/read-copy.js';
+import type { StateDir } from '../../../store/state/state-dir.js';
 import { type NodeAddress, nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 
 type Agent = MemberSpec['agents'][number];
@@ -21,8 +24,7 @@ interface SpecResponse {
   /** The agent's etcd user and password, if it has any. */
   readonly login: string | undefined;
   readonly revoked: Revocations | undefined;
-  readonly nodeAddress: NodeAddress;
-  readonly stateCopy: RpcResult<AgentMethods, 'stateCopy.describe'> | undefined;
+  readonly stateCopy: AgentStateCopy | undefined;
 }
 
 export interface AgentSpecs {
@@ -36,14 +38,19 @@ export interface AgentSpecs {
  * Reads each agent's member spec, starting with the agents whose public keys are in the state directory. Any other
  * agent is trusted only if its certificate is signed by the agent CA and pinned in the newest spec.
  */
-export async function readAgentSpecs(cluster: Cluster, start: readonly NodeAddress[]): Promise<AgentSpecs> {
+export async function readAgentSpecs(
+  cluster: Cluster,
+  start: readonly NodeAddress[],
+  withCopies: boolean,
+): Promise<AgentSpecs> {
+  const readsCopies = withCopies && (await agentCopyStatus(cluster)) !== 'off';
   const credentials = await clusterLinkCredentials(cluster);
   const { links, failures } = await connectToAgents(cluster, start, true);
   const responses = new Map<string, SpecResponse>();
   const unreachable = new Map(failures.map((each) => [each.nodeAddress.name, each]));
   const query = async (nodeAddress: NodeAddress, link: NodeLink | Promise<NodeLink>) => {
     try {
-      responses.set(nodeAddress.name, await querySpec(await link));
+      responses.set(nodeAddress.name, await querySpec(await link, readsCopies ? cluster.state : undefined));
       unreachable.delete(nodeAddress.name);
     } catch (error) {
       unreachable.set(nodeAddress.name, { nodeAddress, failure: toNodeFailure(nodeAddress, error) });
@@ -84,7 +91,8 @@ export function isPinnedCertificate(certificate: string | undefined, agent: Agen
   return certificate !== undefined && matchesCertificatePin(readCertificate(certificate), agent);
 }
 
-async function querySpec(link: NodeLink): Promise<SpecResponse> {
+/** Also reads the agent's copy of the state if `local` is given. */
+async function querySpec(link: NodeLink, local: StateDir | undefined): Promise<SpecResponse> {
   try {
     const [{ spec }, { dataDir }, revocations, login, adoption, stateCopy] = await Promise.all([
       link.call('spec.get', {}),
@@ -92,11 +100,10 @@ async function querySpec(link: NodeLink): Promise<SpecResponse> {
       ignoreUnknownMethod(link.call('pki.revocations', {})),
       ignoreUnknownMethod(link.call('login.get', {})),
       ignoreUnknownMethod(link.call('adopt.status', {})),
-      ignoreUnknownMethod(link.call('stateCopy.describe', {})),
+      local && readAgentCopy(link, local),
     ]);
     return {
       spec,
-      nodeAddress: link.nodeAddress,
       stateCopy,
       certificate: link.certificate,
       login: login?.login ?? undefined,

@@ -2,12 +2,18 @@ import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { beforeEach, expect, it } from 'vitest';
 import { silentContext } from '../../../base/context.js';
-import { readBackupReceipt, stateDigest } from '../../../store/state/backup-receipt.js';
+import { readBackupReceipt } from '../../../store/state/backup-receipt.js';
+import { stateDigest } from '../../../store/state/state-digest.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import { readStateFiles } from '../../../store/state/state-files.js';
 import { useQuickKeyDerivation } from '../../recovery/testing/fake-bucket.js';
 import { createTestState, replaceDuringTest } from '../../recovery/testing/test-state.js';
-import { createStateFromFiles, unpackStateExport, writeStateExport } from './transfer-state.js';
+import {
+  createStateFromFiles,
+  importStateFiles,
+  readStateExport,
+  writeStateExport,
+} from './transfer-state.js';
 
 const passphrase = 'twelve chars';
 let state: StateDir;
@@ -25,7 +31,8 @@ it('exports to a private file, from which an import recreates the state and rele
   const files = await readStateFiles(state);
   await exportState();
   expect(statSync(file).mode & 0o777).toBe(0o600);
-  await unpackStateExport(silentContext(`${state.path}2`), file, async () => passphrase);
+  const exported = await readStateExport(silentContext(state.path), file, async () => passphrase);
+  await importStateFiles(`${state.path}2`, exported);
   const copy = await StateDir.open(`${state.path}2`);
   expect(await copy.whileLocked('test', () => readStateFiles(copy))).toMatchObject(files);
 });

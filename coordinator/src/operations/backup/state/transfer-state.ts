@@ -1,24 +1,31 @@
 /** Exports and imports the state directory, including the CA keys, as an encrypted file. */
 
 import { open } from 'node:fs/promises';
+import { ignoreErrors } from '@etcd-agent/platform';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { readInputFile } from '../../../base/input-file.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
-import { readIntactStateFiles } from '../../../cluster/state-check/check-state.js';
+import { checkStateFiles, readIntactStateFiles } from '../../../cluster/state-check/check-state.js';
 import { appendAuditEntry } from '../../../store/audit/audit.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
-import { saveBackupReceipt, stateDigest } from '../../../store/state/backup-receipt.js';
-import { updateLocalReceipt } from '../../../store/state/local-receipt.js';
+import { saveBackupReceipt } from '../../../store/state/backup-receipt.js';
+import { DamagedStateFailure } from '../../../store/state/damaged-file.js';
+import { destructionFile } from '../../../store/state/leftovers.js';
+import { labelBackup, updateLocalReceipt } from '../../../store/state/local-receipt.js';
+import type { FoundCopy } from '../../../store/state/plan/plan-sync.js';
+import { headOf, historyOf, includesVersion } from '../../../store/state/plan/state-history.js';
+import { backupKeyFile, stateDigest } from '../../../store/state/state-digest.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import {
   decryptStateFiles,
   encryptStateFiles,
+  exportTimeOf,
   passphraseCharsMin,
   type StateFiles,
 } from '../../../store/state/state-encryption.js';
-import { writeStateFiles } from '../../../store/state/state-files.js';
+import { onlyStateFiles, readDigestedFiles, writeStateFiles } from '../../../store/state/state-files.js';
 
 /** An export includes the audit log. Node.js cannot create a much longer string. */
 const exportBytesMax = 500 * 1024 ** 2;
@@ -50,12 +57,20 @@ export async function writeStateExport(
   return topology.name;
 }
 
-/** Creates the state directory from an export. */
-export async function unpackStateExport(
-  { stateDir, progress }: CommandContext,
+export interface ImportSource {
+  /** A file, or a name in the bucket. */
+  readonly name: string;
+  /** The time of the export. */
+  readonly at: string;
+  readonly files: StateFiles;
+}
+
+/** Decrypts an export. */
+export async function readStateExport(
+  { progress }: CommandContext,
   file: string,
-  promptPassphrase: () => Promise<string>,
-): Promise<void> {
+  promptPassphrase: (text: string) => Promise<string>,
+): Promise<ImportSource> {
   const text = String(
     await readInputFile(
       file,
@@ -63,11 +78,39 @@ export async function unpackStateExport(
       exportBytesMax,
     ),
   );
-  const passphrase = await promptPassphrase();
-  await createStateFromFiles(
-    stateDir,
-    await progress.phase('Decrypt', () => decryptStateFiles(text, passphrase, file)),
-    file,
+  const passphrase = await promptPassphrase(text);
+  const files = await progress.phase('Decrypt', () => decryptStateFiles(text, passphrase, file));
+  return { name: file, at: exportTimeOf(text)!, files };
+}
+
+/**
+ * Creates the state directory from the files. If it already has another version of that state, leaves it as it is and
+ * returns the files as a copy for `refreshState`.
+ */
+export async function importStateFiles(
+  stateDir: string,
+  { name: source, at, files }: ImportSource,
+): Promise<FoundCopy | undefined> {
+  const state = await StateDir.open(stateDir).catch(ignoreErrors(Failure));
+  if (state === undefined || !(await isSameCluster(state, files))) {
+    await createStateFromFiles(stateDir, files, source);
+    return undefined;
+  }
+  const damaged = await checkStateFiles(files);
+  if (damaged.length > 0) throw new DamagedStateFailure(source, damaged);
+  // The file may be the bucket's newest backup, which this directory's key does not open.
+  await state.whileLocked('coordinator state import', () => labelBackup(state, at, headOf(historyOf(files))));
+  return { holder: source, copy: { kind: 'decrypted', files: onlyStateFiles(files), text: source } };
+}
+
+/** A name proves nothing, because a new cluster may have reused it. */
+async function isSameCluster(state: StateDir, files: StateFiles): Promise<boolean> {
+  if (!(backupKeyFile in files) || (await state.names()).includes(destructionFile)) return false;
+  const local = await readDigestedFiles(state);
+  const theirs = historyOf(files);
+  return (
+    ['ca/agent-ca-key.pem', backupKeyFile].some((path) => local[path] === files[path]) ||
+    historyOf(local).some((version) => includesVersion(theirs, version))
   );
 }
 
@@ -80,8 +123,7 @@ export async function createStateFromFiles(
   const { state, lock } = await StateDir.create(stateDir, 'coordinator state import');
   try {
     // The imported state may be old, so it must not become the newest backup until a command changes it.
-    if ('backup-key.json' in files)
-      await saveBackupReceipt(state, { sha256: stateDigest(files), uploads: [] });
+    if (backupKeyFile in files) await saveBackupReceipt(state, { sha256: stateDigest(files), uploads: [] });
     await updateLocalReceipt(state, { exported: stateDigest(files) });
     await writeStateFiles(state, files);
     await appendAuditEntry(state, {

@@ -4,8 +4,9 @@ import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { Failure } from '../../../base/failure.js';
 import { ignoreRemovedNodeFailures, queryAgents, withAgents } from '../../../cluster/agents/query-agents.js';
 import { type Cluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
-import { readStateDigest, stateDigest } from '../../../store/state/backup-receipt.js';
+import { stateDigest } from '../../../store/state/state-digest.js';
 import { decryptStateFiles } from '../../../store/state/state-encryption.js';
+import { readDigestedFiles } from '../../../store/state/state-files.js';
 import { enrolledAgents, olderAgentText } from './send-copies.js';
 
 export interface VerifiedCopy {
@@ -15,7 +16,7 @@ export interface VerifiedCopy {
 }
 
 export async function verifyStateCopies(cluster: Cluster, passphrase: string): Promise<VerifiedCopy[]> {
-  const digest = await readStateDigest(cluster.state);
+  const digest = stateDigest(await readDigestedFiles(cluster.state));
   const record = (await readClusterRecord(cluster.state)) ?? { unwanted: [] };
   const { responded, unreachable } = await withAgents(
     cluster,

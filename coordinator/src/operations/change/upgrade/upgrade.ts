@@ -22,7 +22,13 @@ import { type Canary, restartMembers } from '../../rolling/restart-members.js';
 import type { AuditedSteps, Change } from '../../runner/change.js';
 import { disableDowngrade, enableDowngrade } from './downgrade.js';
 import { observeUpgrade, readUpgradeMembers, type UpgradeObservation } from './observe.js';
-import { describeUpgradeStep, planUpgrade, type UpgradePlan, type UpgradeStep } from './plan/plan-upgrade.js';
+import {
+  describeUpgradeStep,
+  isDowngrade,
+  planUpgrade,
+  type UpgradePlan,
+  type UpgradeStep,
+} from './plan/plan-upgrade.js';
 import { checkUpgradePreconditions } from './plan/preconditions.js';
 import type { UpgradeTarget } from './plan/upgrade-facts.js';
 import { shortenRaftLogs } from './shorten-raft-logs.js';
@@ -58,7 +64,8 @@ export function upgradeChange(
     },
     outline({ members, steps }, { maintenance: { cluster, nodeAddresses }, target }) {
       const nodes = members.map(({ node }) => node);
-      const question = `${downtimeWarning(nodeAddresses)}Restart ${nodes.join(', ')} in cluster ${cluster.topology.name} with etcd ${target.version.text}?`;
+      const downgrade = isDowngrade(members, target) ? 'This is a downgrade. ' : '';
+      const question = `${downtimeWarning(nodeAddresses)}${downgrade}Restart ${nodes.join(', ')} in cluster ${cluster.topology.name} with etcd ${target.version.text}?`;
       return {
         nodes,
         steps: steps.map((step) => describeUpgradeStep(step, target)),

@@ -8,7 +8,11 @@ import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import type { ParsedTopology, Topology } from '../../../store/topology/read.js';
 import type { ApplyPlan, ApplyRequest } from '../../change/apply/plan/apply-facts.js';
 import { describeApplySteps } from '../../change/apply/plan/plan-apply.js';
-import { describeUpgradeStep, type UpgradePlan } from '../../change/upgrade/plan/plan-upgrade.js';
+import {
+  describeUpgradeStep,
+  isDowngrade,
+  type UpgradePlan,
+} from '../../change/upgrade/plan/plan-upgrade.js';
 import type { UpgradeTarget } from '../../change/upgrade/plan/upgrade-facts.js';
 import { downtimeWarning } from '../../rolling/plan/check-restarts.js';
 import type { ChangeStage, StagedPlan } from '../../runner/run-stages.js';
@@ -183,13 +187,16 @@ function upgradeStage(upgrade: PlannedUpgrade): ConvergeStage {
     return { name: 'upgrade', nodes: upgrade.nodes, steps, effects: [] };
   }
   const { plan, target } = upgrade;
+  const downgrades = isDowngrade(plan.members, target);
   return {
     name: 'upgrade',
+    ...(downgrades && { title: 'downgrade' }),
     nodes: plan.members.map(({ node }) => node),
     steps: [
       ...new Set(
         plan.members.map(({ running }) => `etcd version: ${running.text} -> ${target.version.text}`),
       ),
+      ...(downgrades ? ['this is a downgrade; to keep the running version, correct etcd.install'] : []),
       ...plan.steps.map((step) => describeUpgradeStep(step, target)),
     ],
     effects: describeUpgradeEffects(plan, target),

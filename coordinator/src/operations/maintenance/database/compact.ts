@@ -11,7 +11,7 @@ import { etcdFailure } from '../../../cluster/members/etcd-failure.js';
 import { MemberClients } from '../../../cluster/members/member-clients.js';
 import { withMaintenanceClient } from '../../../cluster/members/observe-members.js';
 import type { ClusterState, MemberState } from '../../../cluster/members/plan/member-states.js';
-import { memberSizes } from '../../../cluster/members/plan/member-states.js';
+import { hasNoSpaceAlarm, memberSizes } from '../../../cluster/members/plan/member-states.js';
 import type { MaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { openDatabaseContext, pickHealthyMember } from '../../../cluster/record/open-maintenance.js';
 import type { Change } from '../../runner/change.js';
@@ -46,6 +46,7 @@ export function compactChange(
     interruptsMembers: false,
     excludesMaintenance: true,
     duringAdoption: 'onceTaken',
+    endsOutage: ({ state }) => hasNoSpaceAlarm(state),
     async observe() {
       const maintenance = await openDatabaseContext(stateDir);
       const state = await maintenance.observe();

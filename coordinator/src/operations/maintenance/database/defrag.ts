@@ -44,6 +44,7 @@ export function defragChange(
     excludesMaintenance: true,
     respectsDrain: true,
     duringAdoption: 'onceTaken',
+    endsOutage: ({ state }) => hasNoSpaceAlarm(state),
     observe: (scope) => observeNodes(context, request, scope),
     plan({ state, connections }) {
       const plan = planDefrag(state, request);

@@ -6,12 +6,12 @@ import type { SnapshotDescription } from '@etcd-agent/offsite/formats';
 import { onTestFinished } from 'vitest';
 import type { Progress } from '../../../base/progress.js';
 import { openRecoveryBucket } from '../../backup/bucket/download-state.js';
-import { initBackup } from '../../backup/bucket/init-backup.js';
 import { readRecoveryFile } from '../../backup/bucket/recovery-file.js';
 import {
   type LocatedSnapshot,
   withPlaintextSnapshot,
 } from '../../backup/snapshots/sources/located-snapshot.js';
+import { initBackup } from '../../backup/state/init-backup.js';
 import { addBucket } from '../../recovery/testing/fake-bucket.js';
 import { FakeCluster } from '../../recovery/testing/fake-cluster.js';
 import { snapshotBytes } from '../../recovery/testing/snapshot-bytes.js';

@@ -1,5 +1,6 @@
 /** Implements `coordinator certs rotate-ca`, including `--finish` and `--abort`. */
 import { chainToRoot, isIssuedBy, readCertificate } from '@etcd-agent/pki';
+import { ignoreErrors } from '@etcd-agent/platform';
 import { hasCapability } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -9,6 +10,7 @@ import { withAgents } from '../../../cluster/agents/query-agents.js';
 import { type AgentConnections, combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { type MaintenanceContext, openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
+import { agentCopyStatus } from '../../../cluster/state-copies/copy-status.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import {
   clientsOnPreviousCa,
@@ -24,6 +26,7 @@ import { readRotation, readStandbyCas, rotationAdvice } from '../../../store/ca/
 import { caKeyId, readAuthority } from '../../../store/ca/signing-authority.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import type { OwnCa } from '../../../store/topology/schema/pki-settings.js';
+import { discardForeignCopies } from '../../backup/state/discard-copies.js';
 import { sendInterimCopies } from '../../backup/state/send-copies.js';
 import { listConnectedClients } from '../../rolling/connected-clients.js';
 import { downtimeWarning, type RestartFacts } from '../../rolling/plan/check-restarts.js';
@@ -163,6 +166,9 @@ export class CaRotationChange implements Change<Observed, CaRotationPlan, Rotate
     );
     return [
       ...this.rehearsed.warnings,
+      ...(record.stolen && (await agentCopyStatus(cluster)) !== 'off'
+        ? ["the agents' copies of the state will be replaced, even if another directory wrote them"]
+        : []),
       ...older.map(
         ([node]) => `warning: ${node} will keep its keys unless etcd-agent is upgraded there first`,
       ),
@@ -197,6 +203,7 @@ export class CaRotationChange implements Change<Observed, CaRotationPlan, Rotate
       await withAgents(cluster, nodeAddresses, run, true).catch(async (error: unknown) => {
         throw await withRollbackAdvice(error, cluster);
       });
+      if (record.stolen) await discardForeignCopies(this.context, cluster).catch(ignoreErrors(Failure));
       // The next stage may make the agents reject the credentials in their own copies.
       if (stage !== stages.at(-1)) await sendInterimCopies(cluster);
     }

@@ -99,3 +99,12 @@ test('refreshing a state directory is refused if it predates an adoption that is
     expect.objectContaining({ parts: expect.objectContaining({ exit: 'refused' }) }),
   );
 });
+
+test.each([
+  ['follows an upgrade', '3.4.0', undefined],
+  ['keeps a version that has yet to be installed', '3.9.0', { version: '3.9.0', sha256: 'a'.repeat(64) }],
+])('a refreshed etcd.install %s', (_, version, kept) => {
+  const stale = `${threeNodeTopology}etcd: { install: { from: release, version: ${version}, sha256: ${'a'.repeat(64)} } }`;
+  const { text, record } = refreshed(stale, threeNodeTopology);
+  expect(parse(text).etcd.install).toEqual({ from: 'release', ...(kept ?? { version: record.etcdVersion }) });
+});

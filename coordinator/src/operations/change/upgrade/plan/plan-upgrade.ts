@@ -103,6 +103,10 @@ export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): Up
   return { members, steps: [...steps, { kind: 'record' }], warnings };
 }
 
+export function isDowngrade(members: UpgradePlan['members'], { version }: UpgradeTarget): boolean {
+  return members.some(({ running }) => compareVersions(version, running) < 0);
+}
+
 export function describeUpgradeStep(step: UpgradeStep, { version }: UpgradeTarget): string {
   const minor = minorOf(version);
   switch (step.kind) {
