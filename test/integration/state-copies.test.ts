@@ -119,6 +119,7 @@ test('conflicting changes replace no copy until the operator confirms --discard-
   expectExit(await on('old', 'backup', 'state', '--discard-newer'), 2, 'no terminal');
   expect(copies()).toEqual(before);
   expectExit(await on('old', 'backup', 'state', '--discard-newer', '--yes'), 0);
+  expect(readFileSync(path('old/cluster.yaml'), 'utf8')).toContain('hang: 45s');
   const kept = readdirSync(path('old/discarded')).map((name) =>
     readFileSync(path(`old/discarded/${name}`), 'utf8'),
   );
@@ -206,6 +207,19 @@ test.runIf(needs('release dca79950'))(
     await node.startAgent();
   },
 );
+
+test('a directory that missed a CA rotation cannot discard the copies that have the new keys', async () => {
+  expectExit(await on('missed', 'state', 'import', copyOn('etcd0'), ...withKey('second')), 0);
+  await Promise.all(cluster.nodes.map((node) => node.terminateAgent('SIGTERM')));
+  expectExit(await on('missed', ...issue('offline')), 0);
+  await cluster.startAgents();
+  await cluster.must(['certs', 'rotate-ca', 'peer', '--yes']);
+  const conflict = await on('missed', 'state', 'refresh');
+  expectExit(conflict, 3, 'cannot be kept');
+  expectExit(await on('missed', 'backup', 'state', '--discard-newer', '--yes'), 6, 'newer CAs');
+  expectExit(await runSuggestedCommand(conflict, '--yes'), 0);
+  expectPrinted(await run('state', 'refresh'), 0, 'issued to offline');
+});
 
 test('a coordinator that is lost during a CA rotation has left the new CAs with the agents', async () => {
   const rotate = ['certs', 'rotate-ca', '--stolen', '--yes'];

@@ -17,6 +17,8 @@ import { absentNodes, readAgentCopy } from './read-copy.js';
 
 /** Once an agent has answered, a dead host may delay the command by this much. A merge repairs a missed change. */
 const graceMs = 2_000;
+/** Commands must stay usable without the network. */
+const connectMsMax = 5_000;
 
 let wasCompared = false;
 let wasOutdated = false;
@@ -76,13 +78,11 @@ async function connectPromptly(cluster: Cluster): Promise<AgentConnections> {
     .map((node) => connectToAgents(cluster, [node], true, 'once'));
   const timer = new AbortController();
   const deadline = new Promise<undefined>((resolve) => {
-    const startTimer = async ({ links }: AgentConnections) => {
-      if (links.length === 0) return;
-      await system.clock.sleep(graceMs, timer.signal);
-      resolve(undefined);
-    };
-    // The race below reports a failed attempt.
-    for (const attempt of attempts) attempt.then(startTimer).catch(() => {});
+    const expireAfter = (ms: number) => system.clock.sleep(ms, timer.signal).then(() => resolve(undefined));
+    // The timers reject once they are no longer needed, and the race below reports a failed attempt.
+    expireAfter(connectMsMax).catch(() => {});
+    for (const attempt of attempts)
+      attempt.then(({ links }) => (links.length > 0 ? expireAfter(graceMs) : undefined)).catch(() => {});
   });
   const settled = await Promise.all(attempts.map((attempt) => Promise.race([attempt, deadline]))).finally(
     () => timer.abort(),

@@ -29,3 +29,9 @@ export function configurationDigest(files: StateFiles): string {
   const mergeable: readonly string[] = [...Object.values(certificateListFiles), backupKeyFile];
   return stateDigest(Object.fromEntries(Object.entries(files).filter(([path]) => !mergeable.includes(path))));
 }
+
+/**
+ * A placeholder for the digest of the member specs. It never matches a real digest, so the next cluster change sends
+ * new specs to the agents and `state refresh` does not consider the cluster record up to date.
+ */
+export const unknownSpecDigest = '0'.repeat(64);

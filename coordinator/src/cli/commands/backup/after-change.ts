@@ -1,6 +1,5 @@
 /** Backs up a changed state after a command, whether or not it succeeded, and warns if the state is outdated. */
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fallBackTo } from '@etcd-agent/platform';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
@@ -25,8 +24,6 @@ import { missedCopyNotes, newerCopyNotes } from './copy-notes.js';
 const uploadMsMax = 10_000;
 /** Longer than the usual time, so that only a wait for a host is announced. */
 const noticeMs = 2_000;
-/** A command that only reads must stay usable without the network. */
-const compareMsMax = 4_000;
 
 /** Never throws, and prints only on stderr. */
 export async function backUpChangedState(
@@ -59,7 +56,7 @@ export async function synchronizeState(context: CommandContext, trigger?: AgentC
   if (wasFoundOutdated()) return;
   if (hasLockedStateDir(stateDir)) await backUpChangedState(context, trigger);
   if (hasComparedCopies()) return;
-  const outdated = await Promise.race([findOutdatedState(StateDir.unchecked(stateDir)), sleep(compareMsMax)]);
+  const outdated = await findOutdatedState(StateDir.unchecked(stateDir));
   if (outdated !== undefined) for (const note of outdatedStateNotes(outdated)) terminal.show(String(note));
 }
 

@@ -122,7 +122,7 @@ export async function backupStateHandler(
       }),
     );
   if (discardNewer) await discardNewerCopies(context, cluster, yes);
-  const copies = await copyToAgents(context, cluster);
+  const copies = await copyToAgents(context, await openCluster(stateDir));
   const newer = newerOf(copies);
   // The upload may still fail.
   for (const note of [...missedCopyNotes(copies), ...newerCopyNotes(newer)]) terminal.show(String(note));

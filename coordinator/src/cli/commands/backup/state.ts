@@ -1,9 +1,14 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { newerCopyAdvice } from '../../../base/advice/state-copies.js';
-import { coordinator, rerunCommandWithFlag } from '../../../base/advice/suggested-commands.js';
+import {
+  coordinator,
+  rerunCommandWithFlag,
+  rerunCommandWithoutDryRun,
+} from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
@@ -23,6 +28,7 @@ import {
 } from '../../../operations/backup/state/transfer-state.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
 import { readConvergeFile } from '../../../store/state/converge-file.js';
+import { backupKeyFile } from '../../../store/state/state-digest.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import { stateFilePaths } from '../../../store/state/state-files.js';
 import type { CliOptions } from '../../definitions/index.js';
@@ -122,9 +128,11 @@ export async function refreshStateHandler(
   const result = await refreshState(context, request);
   if (result.isAhead && !request.dryRun) await backUpChangedState(context, 'always');
   const unchanged =
-    result.newerCopies.length > 0
+    result.newerCopies.length > 0 || result.responded === 0
       ? 'The state directory was not refreshed.'
-      : `No agent reported a configuration newer than generation ${result.generation}.`;
+      : result.hasCopy
+        ? 'The state directory is up to date.'
+        : `No agent reported a configuration newer than generation ${result.generation}.`;
   const headline = result.newer
     ? `The state directory ${request.dryRun ? 'would be' : 'was'} refreshed from the agents:`
     : unchanged;
@@ -160,14 +168,16 @@ function viewOf(
             `an older topology file would undo these changes; renew it: ${coordinator()} topology > ${topologyFile}`,
           ]
         : []),
-      ...(newerCopies.length > 0 ? choiceNotes(stateDir, result, dryRun) : nextSteps(result)),
+      ...(newerCopies.length > 0
+        ? choiceNotes(stateDir, result, dryRun)
+        : nextSteps(stateDir, result, dryRun)),
     ],
   };
 }
 
 function choiceNotes(
   stateDir: string,
-  { newerCopies, conflict }: StateRefreshResult,
+  { newerCopies, conflict, mayKeepLocal, needsRecoveryFile }: StateRefreshResult,
   dryRun: boolean,
 ): OutputNote[] {
   const keepLocal = `${coordinator()} backup state --discard-newer`;
@@ -177,22 +187,42 @@ function choiceNotes(
       `warning: ${newerCopyAdvice(readable).what}`,
       'these changes cannot be merged; either choice keeps the certificates and revocations of both sides',
       nextStep(`${rerunCommandWithFlag('--discard-local')}   # takes the copy's configuration`),
-      `or, to keep this directory's configuration: ${keepLocal}`,
+      mayKeepLocal
+        ? `or, to keep this directory's configuration: ${keepLocal}`
+        : "this directory's configuration cannot be kept, because the cluster uses the copy's CAs",
     ];
   const { what, cause, next } = newerCopyAdvice(newerCopies);
-  const importCopy = `${coordinator()} state import ${shellQuote(join(stateDir, newerCopyFile))} --recovery-file FILE   # with the newer recovery file`;
+  const importCopy = `${coordinator()} state import ${shellQuote(join(stateDir, newerCopyFile))}`;
+  if (!needsRecoveryFile)
+    return [
+      "warning: this directory rotated the backup key while it lacked another directory's changes",
+      nextStep(`${importCopy}   # if a colleague made them`),
+      `otherwise, to give them up: ${keepLocal}`,
+    ];
   return [
     `warning: ${what}; ${cause}`,
-    nextStep(dryRun ? next : importCopy),
+    nextStep(dryRun ? next : `${importCopy} --recovery-file FILE   # with the newer recovery file`),
     `if no colleague has a recovery file that opens it: ${keepLocal}`,
   ];
 }
 
-function nextSteps({ silent, responded }: StateRefreshResult): OutputNote[] {
-  if (silent.length === 0) return [nextStep(`${coordinator()} status`)];
+function nextSteps(
+  stateDir: string,
+  { silent, responded, newer }: StateRefreshResult,
+  dryRun: boolean,
+): OutputNote[] {
+  if (silent.length === 0)
+    return [nextStep(dryRun && newer ? rerunCommandWithoutDryRun() : `${coordinator()} status`)];
   const rebuild = `or: ${coordinator()} rebuild   # only if every host is permanently lost; see docs/guides/lost-cluster.md`;
   if (silent.some(({ failure }) => failure instanceof OutdatedCaFailure)) {
     const { cause, next } = refusalAdvice.stateCaOutdated();
+    if (existsSync(join(stateDir, backupKeyFile)))
+      return [
+        cause,
+        nextStep(
+          `${coordinator()} state import /var/lib/etcd-agent/coordinator.state   # on a node; on another host, first fetch that file`,
+        ),
+      ];
     return [cause, nextStep(next), ...(responded === 0 ? [rebuild] : [])];
   }
   if (responded === 0)

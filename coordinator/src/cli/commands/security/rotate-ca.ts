@@ -12,6 +12,7 @@ import { certificateRedeploySteps } from '../../../operations/security/clients/p
 import { currentMonitorCertificates, monitorExportCommand } from '../../../store/ca/monitor.js';
 import { rotatedAuthorities } from '../../../store/ca/plan/rotation-stages.js';
 import { readRotation } from '../../../store/ca/rotation-record.js';
+import { readBackupKey } from '../../../store/state/backup-key.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import type { CliOptions } from '../../definitions/index.js';
 
@@ -95,7 +96,11 @@ export async function rotateCaHandler(
             'members trust the removed CAs until they restart',
             nextStep(`${coordinator()} restart --pending`),
           ]),
-      `earlier exports of the state directory are outdated; to create a new one: ${coordinator()} state export FILE`,
+      ...((await readBackupKey(outcome.observed.maintenance.cluster.state)) === undefined
+        ? [
+            `earlier exports of the state directory are outdated; to create a new one: ${coordinator()} state export FILE`,
+          ]
+        : []),
     ],
   };
 }

@@ -16,12 +16,12 @@ import { memberSpecs, specDigests } from '../../../cluster/specs/specs.js';
 import { loginFile } from '../../../store/ca/etcd-login-file.js';
 import { addRevocations } from '../../../store/ca/ledger/ledger.js';
 import type { ClusterRecord, NodeRecord } from '../../../store/state/records.js';
+import { unknownSpecDigest } from '../../../store/state/state-digest.js';
 import { topologyFromSpecs } from '../../../store/topology/from-specs.js';
 import {
   adoptionInProgress,
   clusterRecordFromSpecs,
   type MemberSpecFacts,
-  unknownSpecDigest,
 } from './plan/record-from-specs.js';
 import { type AgentSpecs, isPinnedCertificate } from './read-specs.js';
 

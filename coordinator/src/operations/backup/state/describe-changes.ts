@@ -52,7 +52,8 @@ export async function addedPrograms(before: StateFiles, after: StateFiles): Prom
 
 function ownChanges(files: StateFiles, other: StateFiles): string[] {
   const isUnfinished = !isSettled(files) && isSettled(other);
-  return [...addedCertificates(other, files), ...(isUnfinished ? ['an unfinished operation'] : [])];
+  const operation = 'ca/rotation.json' in files ? 'an unfinished CA rotation' : 'an unfinished operation';
+  return [...addedCertificates(other, files), ...(isUnfinished ? [operation] : [])];
 }
 
 async function configurationChanges(before: StateFiles, after: StateFiles): Promise<string[]> {

@@ -2,8 +2,11 @@
  * Lets a state directory replace copies that have other changes, after a conflict or a theft. The certificates and
  * revocations of those copies are merged, and the copies are kept in `discarded/`.
  */
+
 import { newerCopyAdvice } from '../../../base/advice/state-copies.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
+import { Failure } from '../../../base/failure.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readIntactStateFiles } from '../../../cluster/state-check/check-state.js';
 import type { AgentStateCopy } from '../../../cluster/state-copies/read-copy.js';
@@ -25,17 +28,26 @@ import { promptForConfirmation } from '../../runner/confirm.js';
 import { declinedFailure } from '../../runner/run-change.js';
 import { type BucketCopy, tryReadBucketCopy } from '../bucket/bucket-copy.js';
 import { describeConflict } from './describe-changes.js';
+import { newerCopyFile, refreshState } from './refresh-state.js';
+import { lacksRunningCas } from './running-cas.js';
 import { readAgentCopies } from './send-copies.js';
 
 const directory = 'discarded';
 
 /** Throws Failure unless the operator agrees. */
 export async function discardNewerCopies(
-  { terminal }: CommandContext,
+  context: CommandContext,
   cluster: Cluster,
   yes: boolean,
 ): Promise<void> {
+  const { terminal } = context;
   const { state } = cluster;
+  if (await lacksRunningCas(cluster))
+    throw new Failure({
+      exit: 'refused',
+      what: 'the cluster uses newer CAs than this state directory, and only the other copies have their keys',
+      next: `${coordinator()} state refresh --discard-local`,
+    });
   const found = await readCopies(cluster);
   const local = await readDigestedFiles(state);
   const { newer } = planPush(local, found);
@@ -50,6 +62,10 @@ export async function discardNewerCopies(
   if (!yes && !(await promptForConfirmation({ question }, terminal))) throw declinedFailure();
   await state.whileLocked('coordinator backup state', () => overrule(state, newer));
   terminal.show(`the replaced copies are kept in ${state.file(directory)}`);
+  const { changes } = await refreshState(context, { copies: 'none' });
+  if (changes.length === 0) return;
+  terminal.show('the cluster keeps running these changes, until you apply a topology that reverts them:');
+  for (const change of changes) terminal.show(`  ${change}`);
 }
 
 /** Prepares to replace whatever a stolen directory has written. The caller must hold the state lock. */
@@ -87,11 +103,12 @@ export async function saveUnderNewKey(
   { state, topology }: Cluster,
   copies: readonly FoundCopy[],
 ): Promise<string | undefined> {
-  for (const { holder, copy } of copies) {
+  for (const { copy } of copies) {
     if (copy.kind !== 'decrypted') continue;
     const files = { ...copy.files, [backupKeyFile]: (await state.text(backupKeyFile))! };
     const { passphrase } = (await readBackupKey(state))!;
-    return setAside(state, holder, await encryptStateFiles(files, topology.name, passphrase));
+    await state.write(await encryptStateFiles(files, topology.name, passphrase), newerCopyFile);
+    return state.file(newerCopyFile);
   }
   return undefined;
 }
@@ -120,10 +137,9 @@ async function pull(
   return unresolved;
 }
 
-async function setAside(state: StateDir, holder: string, text: string): Promise<string> {
+async function setAside(state: StateDir, holder: string, text: string): Promise<void> {
   const time = new Date().toISOString().replace(/[:.]/g, '');
   const name = `${holder.startsWith('s3:') ? 's3' : holder}-${time}.state`;
   await state.makeDirectory(directory);
   await state.write(text, directory, name);
-  return state.file(directory, name);
 }

@@ -5,9 +5,9 @@ import { memberSpecs } from '../../../cluster/specs/specs.js';
 import { loginFile } from '../../../store/ca/etcd-login-file.js';
 import { readLedger } from '../../../store/ca/ledger/ledger.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
+import { unknownSpecDigest } from '../../../store/state/state-digest.js';
 import { FakeCluster } from '../../recovery/testing/fake-cluster.js';
 import { newAgentCertificate } from '../../recovery/testing/test-state.js';
-import { unknownSpecDigest } from './plan/record-from-specs.js';
 import { refreshState } from './refresh-state.js';
 
 let fake: FakeCluster;

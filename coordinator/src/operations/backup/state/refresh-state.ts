@@ -2,10 +2,14 @@
  * Brings a state directory up to date, first from the copies of the state and then from the agents' member specs. The
  * cluster itself is not modified.
  */
+
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
+import { Failure } from '../../../base/failure.js';
 import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
 import { readCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { checkRecords } from '../../../cluster/state-check/check-records.js';
+import { decryptCopy } from '../../../cluster/state-copies/read-copy.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { readBackupReceipt, saveBackupReceipt } from '../../../store/state/backup-receipt.js';
 import { DamagedStateFailure } from '../../../store/state/damaged-file.js';
@@ -13,9 +17,11 @@ import { MemoryStateDir } from '../../../store/state/memory-state.js';
 import {
   type ComparedCopy,
   type FoundCopy,
+  haveSameCas,
   type PullPolicy,
   planPull,
   planPush,
+  planReturn,
 } from '../../../store/state/plan/plan-sync.js';
 import {
   configurationOf,
@@ -34,6 +40,7 @@ import { tryReadBucketCopy } from '../bucket/bucket-copy.js';
 import { applyAgentSpecs } from './apply-specs.js';
 import { addedPrograms, describeChanges, describeConflict } from './describe-changes.js';
 import { type AgentSpecs, readAgentSpecs } from './read-specs.js';
+import { lacksRunningCas } from './running-cas.js';
 
 export interface StateRefreshRequest {
   /**
@@ -65,6 +72,10 @@ export interface StateRefreshResult {
   readonly newerCopies: readonly ComparedCopy[];
   /** What each side of those has. */
   readonly conflict: readonly string[];
+  /** False if the cluster's CAs rule out the choice of this directory's configuration. */
+  readonly mayKeepLocal: boolean;
+  /** False if the directory's own key opens `newerCopyFile`. */
+  readonly needsRecoveryFile: boolean;
   /** Whether a copy was read, so that everything was refreshed and not only the member specs. */
   readonly hasCopy: boolean;
   /** Whether a copy lacks changes that the directory has. */
@@ -107,15 +118,33 @@ export async function refreshState(
   const { state, facts, backedUp } = outcome.observed;
   if (backedUp !== undefined && !request.dryRun)
     await saveBackupReceipt(state, { ...(await readBackupReceipt(state)), sha256: backedUp });
-  const unreadable = facts.newerCopies.find(({ copy }) => copy.kind === 'unreadable')?.copy;
-  if (unreadable?.kind === 'unreadable' && !request.dryRun) await state.write(unreadable.text, newerCopyFile);
+  const needsRecoveryFile = request.dryRun
+    ? true
+    : await keepUnreadableCopy(state, facts.newerCopies, facts.responded > 0);
   return {
     ...facts,
+    needsRecoveryFile,
     newer: outcome.steps.length > 0,
     changes: outcome.steps,
     previousFiles: outcome.kind === 'done' ? outcome.result : undefined,
     notes: outcome.notes,
   };
+}
+
+/** Returns false if the file already has those changes, because `backup init --rotate` saved them under the new key. */
+async function keepUnreadableCopy(
+  state: StateDir,
+  newer: readonly ComparedCopy[],
+  isComplete: boolean,
+): Promise<boolean> {
+  const saved = await state.text(newerCopyFile);
+  const files = saved === undefined ? undefined : await decryptCopy(saved, state);
+  const found = files && { holder: newerCopyFile, copy: { kind: 'decrypted', files, text: '' } as const };
+  if (found && planPush(await readDigestedFiles(state), [found]).newer.length > 0) return false;
+  const unreadable = newer.find(({ copy }) => copy.kind === 'unreadable')?.copy;
+  if (unreadable?.kind === 'unreadable') await state.write(unreadable.text, newerCopyFile);
+  else if (saved !== undefined && isComplete) await state.remove(newerCopyFile);
+  return true;
 }
 
 function confirmationOf(programs: readonly string[], discardsLocal: boolean) {
@@ -137,11 +166,29 @@ async function observe(stateDir: string, request: StateRefreshRequest) {
     return planPull(local, found, chosen, now);
   };
   const { agents, backup, found } = await readSources(state, request, (some) => pull(some).files);
-  const proposed = pull(found);
+  const merge = pull(found, 'merge');
+  const named = request.imported?.copy;
+  // Without a conflict to resolve, `--discard-local` can only mean a return to the imported file.
+  const isReturn =
+    request.discardLocal &&
+    merge.unresolved.length === 0 &&
+    named?.kind === 'decrypted' &&
+    planPush(local, [request.imported!]).compared[0]?.relation === 'ahead';
+  const proposed = isReturn ? { ...merge, files: planReturn(merge.files, named.files, now) } : pull(found);
   const programs = await addedPrograms(local, proposed.files);
   const isHeldBack = programs.length > 0 && request.copies === 'unattended';
   const { files: pulled, unresolved } = isHeldBack ? pull(found, 'certificatesOnly') : proposed;
+  const discardsLocal = policy === 'preferCopy' && stateDigest(merge.files) !== stateDigest(pulled);
   const draft = new MemoryStateDir(state.path, pulled);
+  if (discardsLocal && !haveSameCas(local, pulled) && (await lacksRunningCas(await readCluster(draft))))
+    throw new Failure({
+      exit: 'refused',
+      what: 'the cluster uses newer CAs than that copy',
+      next: `${coordinator()} backup state --discard-newer   # keeps this directory's configuration`,
+    });
+  const hasOtherCas = unresolved.some(
+    ({ copy }) => copy.kind === 'decrypted' && !haveSameCas(local, copy.files),
+  );
   await applyAgentSpecs(await readCluster(draft), agents);
   const next = withDerivedVersion(pulled, await readDigestedFiles(draft));
   const copies = found.filter(({ copy }) => copy.kind === 'known' || copy.kind === 'decrypted');
@@ -156,7 +203,7 @@ async function observe(stateDir: string, request: StateRefreshRequest) {
     next,
     programs: isHeldBack ? [] : programs,
     changes: await describeChanges(local, next),
-    discardsLocal: policy === 'preferCopy' && pull(found, 'merge').unresolved.length > unresolved.length,
+    discardsLocal,
     /** The digest of the bucket's backup, once the directory has its changes. */
     backedUp: merged?.kind === 'decrypted' ? stateDigest(merged.files) : undefined,
     facts: {
@@ -165,6 +212,7 @@ async function observe(stateDir: string, request: StateRefreshRequest) {
       silent: agents.unreachable,
       newerCopies: unresolved,
       conflict: await describeConflict(pulled, unresolved),
+      mayKeepLocal: !(hasOtherCas && (await lacksRunningCas(await readCluster(state)))),
       hasCopy: copies.length > 0,
       isAhead: unresolved.length === 0 && destinations.compared.some(({ relation }) => relation !== 'same'),
       hasNewTopology: local['cluster.yaml'] !== next['cluster.yaml'],

@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test, vi } from 'vitest';
 import { StaleStateFailure } from '../../../cluster/specs/publish-specs.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
-import { stateDigest, stateVersionsFile } from '../../../store/state/state-digest.js';
+import { stateDigest, stateVersionsFile, unknownSpecDigest } from '../../../store/state/state-digest.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import { encryptStateFiles } from '../../../store/state/state-encryption.js';
 import { recordStateVersion } from '../../../store/state/state-versions.js';
@@ -11,6 +11,9 @@ import { changesIn, type Operator, SharedState } from '../../../testing/shared-s
 import { runDespiteOtherDirectories } from './catch-up.js';
 import { newerCopyFile } from './refresh-state.js';
 import { createStateFromFiles } from './transfer-state.js';
+
+// The fake agents have no certificates.
+vi.mock('./running-cas.js', () => ({ lacksRunningCas: async () => false }));
 
 let shared: SharedState;
 let first: Operator;
@@ -162,9 +165,11 @@ test('a key rotation in an outdated directory merges certificates, but takes no 
   expect(await changesOf(second)).toEqual([issued]);
   expect([...shared.copies.values()]).toEqual(before.slice(0, 3));
   const key = second.read('backup-key.json');
+  expect(await second.refresh()).toMatchObject({ needsRecoveryFile: false });
   await second.import(readFileSync(unmerged!, 'utf8'));
   expect(await shared.decrypt(shared.copies.get('etcd0')!.text)).toMatchObject({ 'backup-key.json': key });
   expect(await changesOf(second)).toEqual([issued, setting]);
+  expect(existsSync(unmerged!)).toBe(false);
 });
 
 test('a key rotation does not let an outdated directory supersede a backup that it has not merged', async () => {
@@ -203,9 +208,11 @@ test("a later command in the same directory is not mistaken for another director
 test("changes that a refresh took from the specs yield to the colleague's complete record", async () => {
   for (const node of shared.fake.nodes) node.amend('login.get', { login: 'name:password' });
   expect((await second.refresh()).changes).toEqual(['etcd login: copied from the agents']);
+  second.isInterrupted = true;
+  const issued = await second.issue();
   const setting = await first.configure();
   expect((await second.refresh()).newerCopies).toEqual([]);
-  expect(await changesOf(second)).toEqual([setting]);
+  expect(await changesOf(second)).toEqual([issued, setting]);
 });
 
 test('an import refuses the directory of another cluster with the same name', async () => {
@@ -224,4 +231,28 @@ test('a recovery is not refused by a newer copy, and repeats after a refresh if 
       throw new StaleStateFailure({ exit: 'refused', what: 'stale' });
   });
   expect(seen).toEqual([[], [issued]]);
+});
+
+test('if two commands raced for a generation, either choice leaves the specs to be read from the agents', async () => {
+  const record = (operator: Operator) => JSON.parse(operator.read('bootstrap.json'));
+  const publish = (operator: Operator, letter: string) =>
+    operator.configure(({ state }) =>
+      state.writeJson(
+        { ...record(operator), generation: 9, specsSha256: letter.repeat(64) },
+        'bootstrap.json',
+      ),
+    );
+  await publish(first, 'a');
+  await shared.withoutAgents(() => publish(second, 'b'));
+  await second.refresh({ discardLocal: true, yes: true });
+  expect(record(second).specsSha256).toBe(unknownSpecDigest);
+});
+
+test('an import with --discard-local brings back the configuration of an earlier copy', async () => {
+  const earlier = shared.copies.get('etcd0')!.text;
+  await first.configure();
+  const issued = await first.issue();
+  await first.import(earlier, { discardLocal: true, yes: true });
+  await second.refresh();
+  expect(await changesOf(second)).toEqual([issued]);
 });

@@ -100,7 +100,10 @@ export async function importStateFiles(
   if (damaged.length > 0) throw new DamagedStateFailure(source, damaged);
   // The file may be the bucket's newest backup, which this directory's key does not open.
   await state.whileLocked('coordinator state import', () => labelBackup(state, at, headOf(historyOf(files))));
-  return { holder: source, copy: { kind: 'decrypted', files: onlyStateFiles(files), text: source } };
+  return {
+    holder: source,
+    copy: { kind: 'decrypted', files: onlyStateFiles(files), text: source },
+  };
 }
 
 /** A name proves nothing, because a new cluster may have reused it. */

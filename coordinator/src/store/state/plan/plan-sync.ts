@@ -5,7 +5,7 @@
 import type { StateVersion } from '@etcd-agent/protocol';
 import type { BackupKey } from '../backup-key.js';
 import type { ClusterRecord } from '../records.js';
-import { backupKeyFile, configurationDigest, stateDigest } from '../state-digest.js';
+import { backupKeyFile, configurationDigest, stateDigest, unknownSpecDigest } from '../state-digest.js';
 import type { StateFiles } from '../state-encryption.js';
 import { withCertificatesOf } from './merge-certificates.js';
 import {
@@ -103,6 +103,11 @@ export function planPull<Found extends FoundCopy>(
   return { files, unresolved: planPush(files, remaining).newer };
 }
 
+/** Returns to the configuration of an earlier copy, as a new version. */
+export function planReturn(local: StateFiles, earlier: StateFiles, now: string): StateFiles {
+  return combine(local, earlier, 'other', 'preferCopy', now);
+}
+
 /** Returns undefined if the copy stays unresolved. */
 function resolve(
   local: StateFiles,
@@ -125,11 +130,26 @@ function pull(local: StateFiles, other: StateFiles, policy: PullPolicy, now: str
   if (relation === 'ahead') return local;
   if (relation === 'same') return withHistory(local, withAncestors(ours, theirs));
   const side = chooseSide(local, other, relation, policy, now);
-  if (side === undefined) return undefined;
+  return side && combine(local, other, side, policy, now);
+}
+
+function combine(
+  local: StateFiles,
+  other: StateFiles,
+  side: 'local' | 'other',
+  policy: PullPolicy,
+  now: string,
+): StateFiles {
+  const ours = historyOf(local);
+  const theirs = historyOf(other);
   const [kept, dropped] = side === 'local' ? [local, other] : [other, local];
   const keepsKey = policy === 'keepLocal' || policy === 'certificatesOnly';
   const key = keepsKey ? local[backupKeyFile] : newestKey(kept, dropped);
-  const files = { ...withCertificatesOf(kept, dropped, now), ...(key && { [backupKeyFile]: key }) };
+  const files = {
+    ...withCertificatesOf(kept, dropped, now),
+    ...contestedRecord(kept, dropped),
+    ...(key && { [backupKeyFile]: key }),
+  };
   const recorded = recordedHistory(local);
   const head = recorded.at(-1);
   const isFastForward = head === undefined || includesVersion(theirs, head);
@@ -164,16 +184,30 @@ function sideOfMerge(local: StateFiles, other: StateFiles, now: string): 'local'
   return haveSameCas(local, other) && isSettled(local) && isSettled(other) ? side : undefined;
 }
 
-function haveSameCas(a: StateFiles, b: StateFiles): boolean {
+export function haveSameCas(a: StateFiles, b: StateFiles): boolean {
   return ['ca/etcd-root-ca.pem', 'ca/peer-ca.pem', 'ca/agent-ca.pem'].every((path) => a[path] === b[path]);
 }
 
 /** Whether no operation is unfinished. */
 export function isSettled(files: StateFiles): boolean {
   if ('ca/rotation.json' in files || 'bootstrap.lost.json' in files) return false;
-  const record = JSON.parse(files['bootstrap.json'] ?? '{}') as Partial<ClusterRecord>;
-  const { underWay, resetting, adoption, rollout, moving } = record;
+  const { underWay, resetting, adoption, rollout, moving } = recordOf(files);
   return [underWay, resetting, adoption, rollout, moving].every((operation) => operation === undefined);
+}
+
+/** If two commands raced for one generation, only the agents know the winner, so the refresh must read their specs. */
+function contestedRecord(kept: StateFiles, dropped: StateFiles): StateFiles {
+  const record = recordOf(kept);
+  const { generation, specsSha256 } = recordOf(dropped);
+  const isContested =
+    record.generation === generation && ![record.specsSha256, unknownSpecDigest].includes(specsSha256);
+  return isContested
+    ? { 'bootstrap.json': `${JSON.stringify({ ...record, specsSha256: unknownSpecDigest }, null, 2)}\n` }
+    : {};
+}
+
+function recordOf(files: StateFiles): Partial<ClusterRecord> {
+  return JSON.parse(files['bootstrap.json'] ?? '{}') as Partial<ClusterRecord>;
 }
 
 /** A merge must not bring back a key that a rotation has replaced. */

@@ -45,12 +45,19 @@ export function configurationChanges(
 export function historyOf(files: StateFiles): StateHistory {
   const recorded = recordedHistory(files);
   const head = recorded.at(-1);
-  if (head?.digest !== stateDigest(files)) return extendHistory(recorded, files, configurationDigest(files));
+  const configuration = configurationDigest(files);
+  if (head?.digest !== stateDigest(files)) {
+    const isUnchanged = head !== undefined && includesVersion(recorded, { ...head, digest: configuration });
+    return extendHistory(recorded, files, isUnchanged ? configurationOf(recorded) : configuration);
+  }
   if (recorded.at(-2)?.counter === head.counter) return recorded;
-  return recorded.toSpliced(-1, 0, { counter: head.counter, digest: configurationDigest(files) });
+  return recorded.toSpliced(-1, 0, { counter: head.counter, digest: configuration });
 }
 
-/** Appends a version for `files`. `configuration` is the digest that later comparisons use for their configuration. */
+/**
+ * Appends a version for `files`. `configuration` is the digest that later comparisons use for their configuration. If
+ * that is not the actual one, the version has a third entry.
+ */
 export function extendHistory(
   ancestors: StateHistory,
   files: StateFiles,
@@ -64,7 +71,7 @@ export function extendHistory(
       { counter, digest: configuration },
       { counter, digest: stateDigest(files) },
     ],
-    ancestors,
+    [...ancestors, { counter, digest: configurationDigest(files) }],
   );
 }
 

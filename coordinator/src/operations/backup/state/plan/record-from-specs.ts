@@ -1,15 +1,11 @@
 /** Rebuilds the cluster record from the member specs stored on the agents. */
+
 import type { AdoptionStatus, MemberSpec } from '@etcd-agent/protocol';
 import { Failure } from '../../../../base/failure.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
+import { unknownSpecDigest } from '../../../../store/state/state-digest.js';
 import { deviatingSettings } from '../../../../store/topology/from-specs.js';
 import type { Topology } from '../../../../store/topology/read.js';
-
-/**
- * A placeholder for the digest of the member specs. It never matches a real digest, so the next cluster change sends
- * new specs to the agents and `state refresh` does not consider the cluster record up to date.
- */
-export const unknownSpecDigest = '0'.repeat(64);
 
 export interface MemberSpecFacts {
   readonly stored: ClusterRecord | undefined;
