@@ -1,16 +1,19 @@
 /** Two state directories of one cluster, whose fake agents and bucket keep copies. The commands are the real ones. */
+
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { readCertificate } from '@etcd-agent/pki';
 import { Fault, type StateVersion } from '@etcd-agent/protocol';
+import { onTestFinished, vi } from 'vitest';
 import { type CommandContext, silentContext } from '../base/context.js';
 import { backUpChangedState } from '../cli/commands/backup/after-change.js';
 import { type Cluster, openCluster } from '../cluster/record/open-cluster.js';
 import { readRecoveryFile } from '../operations/backup/bucket/recovery-file.js';
 import { initBackup } from '../operations/backup/state/init-backup.js';
 import { refreshState, type StateRefreshRequest } from '../operations/backup/state/refresh-state.js';
+import * as runningCas from '../operations/backup/state/running-cas.js';
 import { createStateFromFiles, importStateFiles } from '../operations/backup/state/transfer-state.js';
 import { addBucket, type FakeBucket } from '../operations/recovery/testing/fake-bucket.js';
 import { FakeCluster } from '../operations/recovery/testing/fake-cluster.js';
@@ -51,6 +54,9 @@ export class SharedState {
 
   static async create(): Promise<SharedState> {
     const fake = await FakeCluster.create();
+    // The fake agents have no certificates.
+    const spy = vi.spyOn(runningCas, 'lacksRunningCas').mockResolvedValue(false);
+    onTestFinished(() => spy.mockRestore());
     const shared = new SharedState(fake, await addBucket(fake));
     for (const node of fake.nodes) Object.assign(node.handlers, shared.handlersOf(node.nodeAddress.name));
     shared.first = new Operator(shared, fake.context.stateDir);

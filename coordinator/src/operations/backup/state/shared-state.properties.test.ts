@@ -1,6 +1,6 @@
 /** Random histories of two state directories. A failure prints the steps of its seed; SEEDS=N runs more of them. */
 import { createHash } from 'node:crypto';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { Failure } from '../../../base/failure.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { stateDigest } from '../../../store/state/state-digest.js';
@@ -9,9 +9,6 @@ import { uploadStateBackup } from '../bucket/upload-state.js';
 import { discardNewerCopies } from './discard-copies.js';
 import { newerCopyFile } from './refresh-state.js';
 import { sendStateCopies } from './send-copies.js';
-
-// The fake agents have no certificates.
-vi.mock('./running-cas.js', () => ({ lacksRunningCas: async () => false }));
 
 const seeds = Array.from({ length: Number(process.env.SEEDS ?? 12) }, (_, at) => at + 1);
 

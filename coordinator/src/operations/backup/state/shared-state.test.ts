@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeEach, expect, test, vi } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import { StaleStateFailure } from '../../../cluster/specs/publish-specs.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
 import { stateDigest, stateVersionsFile, unknownSpecDigest } from '../../../store/state/state-digest.js';
@@ -11,9 +11,6 @@ import { changesIn, type Operator, SharedState } from '../../../testing/shared-s
 import { runDespiteOtherDirectories } from './catch-up.js';
 import { newerCopyFile } from './refresh-state.js';
 import { createStateFromFiles } from './transfer-state.js';
-
-// The fake agents have no certificates.
-vi.mock('./running-cas.js', () => ({ lacksRunningCas: async () => false }));
 
 let shared: SharedState;
 let first: Operator;
