@@ -199,6 +199,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/etcd-install.test.ts': 40,
   'test/integration/power-cut.test.ts': 40,
   'test/integration/previous-format.test.ts': 330,
+  'test/integration/full-disk-restore.test.ts': 600,
   'test/integration/grow.test.ts': 200,
   'test/integration/heal-address.test.ts': 10,
   'test/integration/failing-disk.test.ts': 120,

@@ -27,6 +27,7 @@ import { OutageRecorder } from './report/outages/outage-recorder.js';
 import type { ManagedFiles } from './report/rewrites/managed-files.js';
 import { startReports } from './report/start-reports.js';
 import type { RpcCallContext } from './rpc/call-context.js';
+import { trackWorkingCopies } from './rpc/handlers/work-handlers.js';
 import { rpcHandlers } from './rpc/handlers.js';
 import { type AgentListener, type AuthenticatedCaller, openListener } from './rpc/listener.js';
 import { queryMembership, reportClone } from './rpc/peer-links.js';
@@ -162,6 +163,8 @@ async function recoverState(host: AgentHost): Promise<{ adoption: Adoption; spec
   return { adoption, spec };
 }
 
+const trackedHandlers = trackWorkingCopies(rpcHandlers);
+
 function serveCaller(agent: RunningAgent, caller: AuthenticatedCaller): void {
   const { parts, startedAt, listener, node } = agent;
   const { host, reconciler } = parts;
@@ -194,7 +197,7 @@ function serveCaller(agent: RunningAgent, caller: AuthenticatedCaller): void {
   };
   const log = host.log.child({ caller: `${caller.role} ${caller.name}`, from: caller.channel.remoteAddress });
   log.debug('RPC connection opened');
-  serveRpc(caller.channel, agentMethods, caller.role, rpcHandlers, context, {
+  serveRpc(caller.channel, agentMethods, caller.role, trackedHandlers, context, {
     onRefused: (method, kind) => log.warn({ method, kind }, 'RPC request refused'),
     onError: (method, error) => log.error({ method, err: error }, 'RPC request failed'),
   });

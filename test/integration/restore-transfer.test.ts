@@ -34,7 +34,17 @@ const start = (...args: string[]) =>
   cluster.startCoordinator(['restore', ...args], { env: link.env, timeoutMs: 240_000 });
 const restore = (...more: string[]) => start(`etcd0:${name}`, ...more);
 const value = async () => (await valuesWithPrefix(cluster, '/key')).join();
-const expectCopied = () => expect(readFileSync(inStore(target, name)).equals(content)).toBe(true);
+
+/** A dry run deletes the copy when it ends. */
+async function expectDryRunToCopy(...notices: string[]): Promise<void> {
+  let copy: Buffer | undefined;
+  const outcome = await atPhase(restore('--dry-run'), 'Compare the snapshot', () => {
+    copy = readFileSync(inStore(target, name));
+  });
+  expectExit(outcome, 0, ...notices);
+  expect(copy?.equals(content)).toBe(true);
+  expect([target, source].map((node) => existsSync(inStore(node, name)))).toEqual([false, true]);
+}
 
 /** The link runs in this process, so the command makes no progress while `act` is synchronous. */
 function atPhase(running: RunningProgram, phase: string, act: () => void): Promise<ProgramOutcome> {
@@ -68,7 +78,19 @@ beforeAll(async () => {
   content = readFileSync(file);
   sha256 = createHash('sha256').update(content).digest('hex');
   name = `received-${sha256.slice(0, 12)}.snapshot.db`;
-  await cluster.must(['restore', file, '--dry-run']);
+  // A copy that no command has created stays on the host, however often it is read.
+  const incoming = inStore(source, '.etcd-agent-work', 'incoming');
+  mkdirSync(incoming, { recursive: true, mode: 0o700 });
+  writeFileSync(join(incoming, `${sha256}.part`), content);
+  const channel = await dialRaw(
+    source.ports.agent,
+    linkPaths.link,
+    subprotocols.link,
+    coordinatorTlsIdentity(cluster),
+  );
+  await rpcClient(channel, agentMethods).call('snapshot.verify', { sha256, trial: false });
+  channel.close(1000, '');
+  source.workingFiles.excuse();
   return () => Promise.all([link.close(), cluster.close()]);
 });
 
@@ -109,8 +131,7 @@ test('a partial copy is resumed, and one with a wrong hash is deleted before any
   );
   expect(existsSync(part)).toBe(false);
   writeFileSync(part, content.subarray(0, 1_500_000));
-  expectExit(await restore('--dry-run').ended, 0);
-  expectCopied();
+  await expectDryRunToCopy();
 });
 
 test('the same bytes are tested once for all nodes and runs', () => {
@@ -157,9 +178,8 @@ test('a host that cannot reach the source gets the snapshot through the coordina
   await target.terminateAgent();
   await target.startAgent(firewall.env);
   const before = link.bytes;
-  expectExit(await restore('--dry-run').ended, 0, 'etcd2 cannot copy from etcd0');
+  await expectDryRunToCopy('etcd2 cannot copy from etcd0');
   expect(link.bytes - before).toBeGreaterThan(2 * ballastBytes);
-  expectCopied();
   await target.terminateAgent();
   await target.startAgent();
 });

@@ -28,6 +28,8 @@ import { TestNode } from './test-node.js';
 import { closeWorkspace, createWorkspace } from './workspace.js';
 
 const tokenTtlMs = 10 * 60_000;
+/** An agent may still finish a call of a killed command. */
+const afterKillMs = 30_000;
 
 export interface TestClusterOptions {
   readonly version?: EtcdVersion;
@@ -63,7 +65,10 @@ export async function testCluster(options: TestClusterOptions = {}): Promise<Tes
   const binaries = etcdBinaries(options.version ?? defaultEtcdVersion);
   const ports = await freePorts(names.length * 3);
   const dir = createWorkspace('cluster', () => {
-    for (const node of nodes) node.foreignFiles.check();
+    for (const node of nodes) {
+      node.foreignFiles.check();
+      node.workingFiles.check(node.stateDir);
+    }
   });
   const nodes: TestNode[] = names.map((name, index) => {
     const [agent, client, peer] = ports.slice(index * 3, index * 3 + 3) as [number, number, number];
@@ -135,12 +140,17 @@ export class TestCluster {
     args: readonly string[],
     options: RunOptions & { stateDir?: string } = {},
   ): RunningProgram {
-    return startProgram(
+    const running = startProgram(
       programPaths.coordinator,
       ['--state', options.stateDir ?? this.stateDir, ...args],
       // Many tests kill an agent and wait for the command to fail.
       { ...options, env: { ETCD_AGENT_TEST_TIMERS: 'agentDownMsMax=2000', ...options.env } },
     );
+    void running.ended.then(({ signal }) => {
+      for (const node of this.nodes)
+        if (signal !== null || !node.agentIsRunning) node.workingFiles.excuse(Date.now() + afterKillMs);
+    });
+    return running;
   }
 
   /** Runs a command, and throws with its full output if it fails. */

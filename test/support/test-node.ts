@@ -9,6 +9,7 @@ import { ForeignFiles } from './foreign-files.js';
 import { isRunning, kill, killAndWait, pidsWithDataDir } from './process-table.js';
 import { type ProgramOutcome, programPaths, type RunOptions, runProgram } from './programs.js';
 import { waitFor } from './wait.js';
+import { WorkingFiles } from './working-files.js';
 
 export interface NodePorts {
   readonly agent: number;
@@ -29,6 +30,7 @@ export class TestNode {
   /** Overrides packages/protocol/src/timers.ts from the agent's next start. */
   timers = 'alarmPollMs=5000';
   readonly foreignFiles = new ForeignFiles();
+  readonly workingFiles = new WorkingFiles();
   private agent: number | undefined;
   private listensOn = '';
 
@@ -103,7 +105,12 @@ export class TestNode {
   async startAgent(env: Readonly<Record<string, string>> = {}): Promise<number> {
     if (this.agent !== undefined && isRunning(this.agent))
       throw new Error(`the agent of ${this.name} is already running`);
-    if (this.agentProgram !== programPaths.agent) this.foreignFiles.forget();
+    if (this.agentProgram !== programPaths.agent) {
+      this.foreignFiles.forget();
+      this.workingFiles.excuse(Number.POSITIVE_INFINITY);
+    }
+    // A restarted agent no longer knows which command owns a copy.
+    this.workingFiles.excuse();
     const log = openSync(this.logFile, 'a', 0o600);
     try {
       const [command, ...first] = this.agentProgram.endsWith('.js')

@@ -64,6 +64,7 @@ export function startBackups(host: AgentHost, healer: Healer, directory: Snapsho
   scrubber.start();
   keyHistory.onFailure = () => scrubber.request();
   keyHistory.archiver.onLoss = () => damage.suspectArchive();
+  snapshots.copies.onAbandoned = () => keyHistory.replays.stopAbandoned();
   snapshots.marks.onMarked = () => damage.refresh().then(wake);
 
   return {

@@ -215,6 +215,7 @@ export function agentPaths(config: AgentConfig) {
     clusterOutages: state('cluster-outages.json'),
     /** The drain of this node or of another. */
     drain: state('drain.json'),
+    keptCopies: state('kept-copies.json'),
     /** The coordinator's encrypted state, and the versions of its current and previous contents. */
     stateCopy: state('coordinator.state'),
     stateCopyLabels: state('coordinator-state.json'),

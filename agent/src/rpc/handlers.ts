@@ -2,6 +2,7 @@
  * The agent's RPC handlers. Each handler validates its request and delegates the work. By the time a handler runs, the
  * caller's role has already been authorized for that method.
  */
+
 import { readUnitLog, redactForSharing } from '@etcd-agent/platform';
 import {
   type AgentMethods,
@@ -48,6 +49,7 @@ import { operationHandlers } from './handlers/operation-handlers.js';
 import { rehearsalHandlers } from './handlers/rehearsal-handlers.js';
 import { snapshotHandlers } from './handlers/snapshot-handlers.js';
 import { stateCopyHandlers } from './handlers/state-copy-handlers.js';
+import { workHandlers } from './handlers/work-handlers.js';
 import { requireMemberOnDisk } from './member-on-disk.js';
 import { recordRefusals } from './refusals.js';
 
@@ -149,6 +151,7 @@ const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
 
   ...certificateHandlers,
   ...stateCopyHandlers,
+  ...workHandlers,
 
   'link.renew': (renewed, { host, identity, reconciler: { mutex }, onRenewed }) =>
     mutex.run(async () => {

@@ -26,6 +26,7 @@ export {
   archiveMinFreeBytes,
   etcdReserveBytes,
   replayMinFreeBytes,
+  restoreReserveBytes,
   snapshotReserveBytes,
 } from './disk-reserves.js';
 export {
@@ -45,7 +46,7 @@ export {
   tlsExporterBytes,
   tlsExporterLabel,
 } from './enrolment/proof.js';
-export type { DataDamage, DiskBudgetView } from './methods/disk-methods.js';
+export type { DataDamage, DiskBudgetView, WorkingCopyUse } from './methods/disk-methods.js';
 export type { Drain, DrainResult } from './methods/drain-methods.js';
 export type { KeySelection } from './methods/history-methods.js';
 export {
@@ -75,6 +76,7 @@ export {
   logBytesMax,
 } from './methods/node-methods.js';
 export { type StateVersion, stateCopyBytesMax, stateVersionSchema } from './methods/state-copy-methods.js';
+export { type KeptCopy, keptCopySchema, usesWorkingCopies } from './methods/work-methods.js';
 export {
   type AgentMethods,
   agentMethods,

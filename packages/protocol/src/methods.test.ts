@@ -94,6 +94,11 @@ describe("the agent's RPC methods", () => {
       'webhook.configure': 'coordinator',
       'webhook.status': 'coordinator',
       'webhook.test': 'coordinator',
+      'work.begin': 'coordinator',
+      'work.end': 'coordinator',
+      'work.forecast': 'coordinator',
+      'work.keep': 'coordinator',
+      'work.space': 'coordinator',
       's3.upload': 'coordinator',
       'pki.request': 'coordinator',
       'pki.install': 'coordinator',
@@ -206,6 +211,8 @@ describe('unknown fields in a result', () => {
     'load.writes',
     'outages.list',
     'peer.outages',
+    'work.forecast',
+    'work.space',
   ];
   const results = Object.entries({ ...agentMethods, ...enrolmentMethods, ...membershipMethods }).map(
     ([method, { result }]) => {

@@ -22,6 +22,7 @@ import { restoreSourceMethods } from './methods/restore-source-methods.js';
 import { salvageMethods } from './methods/salvage-methods.js';
 import { snapshotMethods } from './methods/snapshot-methods.js';
 import { stateCopyMethods } from './methods/state-copy-methods.js';
+import { workMethods } from './methods/work-methods.js';
 import { defineMethods, pemSchema } from './rpc/method-table.js';
 import { hexIdSchema, sha256Schema } from './schemas/scalars.js';
 
@@ -43,6 +44,7 @@ export const agentMethods = {
   ...stateCopyMethods,
   ...diskMethods,
   ...drainMethods,
+  ...workMethods,
 };
 
 /** The only methods available before an agent is enrolled. Each can be called once per connection. */

@@ -4,7 +4,7 @@ set -e
 remove_state() (
     cd "$1"
     for name in backup-owner cluster-outages data-dir dependent-units disk-rollback dispute drain healing identity \
-        'identity.previous-*' independence lost-writes member-spec new-coordinator outages package-install pending-enrolment \
+        'identity.previous-*' independence kept-copies lost-writes member-spec new-coordinator outages package-install pending-enrolment \
         positions process repair replaced-backups retirement scrub snapshot-directories snapshot-history snapshot-mount trial \
         undecided-snapshots uploads webhook written-files zeroed-values; do
         rm -f -- $name.json $name.json.damaged*

@@ -27,11 +27,24 @@ export class LoopDisk {
   private readonly image: string;
   private readonly canary: string;
 
-  constructor(private readonly path: string) {
+  constructor(
+    private readonly path: string,
+    { size = '16G', reservedPercent = 5 } = {},
+  ) {
     this.image = `${path}.img`;
     this.canary = join(path, 'canary');
-    run('truncate', '--size=16G', this.image);
-    run('mkfs.ext4', '-q', '-J', 'size=8', '-E', 'lazy_itable_init=1,lazy_journal_init=1', this.image);
+    run('truncate', `--size=${size}`, this.image);
+    run(
+      'mkfs.ext4',
+      '-q',
+      '-m',
+      String(reservedPercent),
+      '-J',
+      'size=8',
+      '-E',
+      'lazy_itable_init=1,lazy_journal_init=1',
+      this.image,
+    );
     this.mount();
   }
 

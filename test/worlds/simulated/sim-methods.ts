@@ -71,6 +71,10 @@ const snapshotMethods: Models = {
     return { kind: 'stored' };
   },
   'snapshot.available': unsupported,
+  'work.begin': unsupported,
+  'work.forecast': unsupported,
+  'work.keep': unsupported,
+  'work.space': unsupported,
   'snapshot.forget': async ({ sha256 }, host) => ({ removed: host.snapshots.delete(sha256) }),
   'snapshot.list': async (_, host) => ({
     directory: '/snapshots',

@@ -112,6 +112,7 @@ export const agentFiles = {
     'events.jsonl',
     'backup-owner.json',
     'independence.json',
+    'kept-copies.json',
     'keys/etcd-client-next-key.pem',
     'keys/etcd-next-key.pem',
     'keys/peer-next-key.pem',

@@ -6,7 +6,7 @@ import { KeptReplays, replayName } from './kept-replays.js';
 function setUp() {
   const stored = new Set<StoredSnapshot>();
   const spec: { etcd: object; hold?: object } = { etcd: {} };
-  const node = { etcdVersion: '3.5.30', isIntact: true, beingRead: '' };
+  const node = { etcdVersion: '3.5.30', isIntact: true };
   const store = {
     hasIntact: async () => node.isIntact,
     remove: async (each: StoredSnapshot) => stored.delete(each),
@@ -21,7 +21,6 @@ function setUp() {
     } as never,
     {
       finder: { list: async () => [...stored].map((snapshot) => ({ store, snapshot })) },
-      isBeingRead: (sha256: string) => sha256 === node.beingRead,
     } as never,
     async (request, id, signal) => {
       started.push(signal);
@@ -42,21 +41,11 @@ test.each([
   ['the end of the log', 2, { target: 'end' }],
   ['the end of the log after a reconnect', 1, { target: 'end', requestId: 'same' }],
   ['a test of the archive', 2, { reuse: false }],
-])('two requests for %s cause %i replays, and leave one result', async (_, count, request) => {
-  const { keep, started, stored } = setUp();
+])('two requests for %s cause %i replays', async (_, count, request) => {
+  const { keep, started } = setUp();
   await keep(request);
   expect((await keep(request)).revision).toBe(7);
   expect(started).toHaveLength(count);
-  expect(stored.size).toBe(1);
-});
-
-test('a result stays while its caller is connected or a restore is unfinished', async () => {
-  const { keep, stored, spec } = setUp();
-  await keep({ sha256: 'a' }, new AbortController().signal);
-  await keep({ sha256: 'b' });
-  spec.hold = {};
-  await keep({ sha256: 'c' });
-  expect(stored.size).toBe(3);
 });
 
 test('a replay outlives its caller, until another one is requested', async () => {
@@ -94,14 +83,6 @@ test('a result is not reused after a change of the etcd version or the quota, or
   node.isIntact = false;
   await keep();
   expect(started).toHaveLength(4);
-});
-
-test('a new replay deletes neither a backup nor a result that is being downloaded', async () => {
-  const { keep, node, stored } = setUp();
-  stored.add({ name: 'replayed-20260101T000000Z-rev7.snapshot.db', sha256: 'backup' } as StoredSnapshot);
-  node.beingRead = (await keep()).snapshot.sha256;
-  await keep({ sha256: 'b' });
-  expect(stored.size).toBe(3);
 });
 
 test('a replay that a connected caller has joined is stopped only when the agent closes', async () => {

@@ -1,4 +1,4 @@
-/** Decides how long a replay and its result last. The disk budget deletes a result that nothing here has deleted. */
+/** Lets a replay outlast a dropped connection. Its result is a working copy; see `WorkingCopies`. */
 
 import { createHash } from 'node:crypto';
 import { effectiveQuota } from '@etcd-agent/etcd';
@@ -30,17 +30,20 @@ export function replayName({ keys }: Pick<ReplayRequest, 'keys'>, revision: numb
 
 export class KeptReplays {
   private running: RunningReplay | undefined;
-  /** The last caller that received each result. */
-  private readonly callers = new Map<string, AbortSignal>();
 
   constructor(
     private readonly host: Pick<AgentHost, 'chance' | 'log' | 'store' | 'installedEtcd'>,
-    private readonly snapshots: Pick<Snapshots, 'finder' | 'isBeingRead'>,
+    private readonly snapshots: Pick<Snapshots, 'finder'>,
     private readonly replay: Replay,
   ) {}
 
   close(): void {
     this.running?.stop.abort();
+  }
+
+  /** Stops the running replay if all of its callers have disconnected. */
+  stopAbandoned(): void {
+    if (this.running?.callers.every(({ aborted }) => aborted)) this.running.stop.abort();
   }
 
   /** See `history.replayAndKeep`. */
@@ -53,9 +56,7 @@ export class KeptReplays {
   /** Calls `start`, unless the replay with this key is running or its result is stored. */
   async keepResult(key: string, caller: AbortSignal, start: Start): Promise<Replayed> {
     const id = createHash('sha256').update(key).digest('hex').slice(0, 16);
-    const replayed = (await this.find(id)) ?? (await this.joinOrStart(start, id, caller));
-    this.callers.set(replayed.snapshot.name, caller);
-    return replayed;
+    return (await this.find(id)) ?? this.joinOrStart(start, id, caller);
   }
 
   /** See `history.replay`. */
@@ -99,26 +100,14 @@ export class KeptReplays {
     }
     if (running !== undefined) {
       // An operator who interrupts a mistyped command must not have to wait for its replay.
-      if (running.callers.every(({ aborted }) => aborted)) running.stop.abort();
+      this.stopAbandoned();
       throw new Fault('busy', 'this agent is replaying the log');
     }
     const stop = new AbortController();
-    const result = this.removeUnused()
-      .then(() => start(id, stop.signal))
-      .finally(() => {
-        this.running = undefined;
-      });
+    const result = start(id, stop.signal).finally(() => {
+      this.running = undefined;
+    });
     this.running = { id, result, stop, callers: [caller] };
     return result;
-  }
-
-  /** Otherwise, a few dry runs could fill the disk. An unfinished restore needs its snapshot to resume. */
-  private async removeUnused(): Promise<void> {
-    for (const [name, { aborted }] of this.callers) if (aborted) this.callers.delete(name);
-    if ((await this.host.store.spec())?.hold !== undefined) return;
-    for (const { store, snapshot } of await this.snapshots.finder.list()) {
-      const isUsed = this.callers.has(snapshot.name) || this.snapshots.isBeingRead(snapshot.sha256);
-      if (namePattern.test(snapshot.name) && !isUsed) await store.remove(snapshot);
-    }
   }
 }

@@ -60,7 +60,7 @@ test('at most three workers run at a time, and a failed one frees its slot', asy
 });
 
 test.each([true, false])(
-  "a replay reserves space for etcd's database only on a shared disk (shared: %s)",
+  "a routine replay reserves space for etcd's database only on a shared disk (shared: %s)",
   async (isShared) => {
     const { node, keyHistory } = await setUp();
     node.changeSpec({ snapshots: { minFreeBytes: 7 } });
@@ -68,7 +68,9 @@ test.each([true, false])(
     const { stat } = node.files;
     if (!isShared)
       node.files.stat = async (path) => (path === node.dataDir ? ({ dev: -1 } as never) : stat(path));
-    const options = await keyHistory.withScratch('replaying', 'normal', async (each) => each);
+    const options = await keyHistory.withScratch('replaying', 'low', async (each) => each);
     expect(options.reserveBytes).toBe(replayMinFreeBytes(1e9, 7, isShared));
+    const ofCommand = await keyHistory.withScratch('replaying', 'normal', async (each) => each);
+    expect(ofCommand.reserveBytes).toBe((isShared ? 128 : 16) * 1024 ** 2);
   },
 );

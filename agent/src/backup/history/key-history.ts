@@ -58,6 +58,9 @@ const memberMsMax = 5_000;
 /** A replay's database, a local copy of its base, and a defragmented result. */
 const replayCopies = 3;
 
+/** An operator's replay may borrow etcd's reserve, except for the space of the next WAL segments. */
+const commandReserveBytes = 128 * 1024 ** 2;
+
 export class KeyHistory implements LogArchive {
   readonly archiver: Archiver;
   readonly replays: KeptReplays;
@@ -363,19 +366,21 @@ export class KeyHistory implements LogArchive {
     act: (options: ReplayOptions, store: SnapshotStore) => Promise<T>,
   ): Promise<T> {
     // The size of the result is unknown, so a replay watches the free space itself.
+    const expectedBytes = await this.largestDatabaseBytes();
     const space = {
       bytes: 0,
-      extraBytes: etcdReserveBytes(replayCopies * (await this.largestDatabaseBytes())),
+      extraBytes: etcdReserveBytes(replayCopies * expectedBytes),
       isRoutine: priority === 'low',
     };
     return this.snapshots.withWorkDirectory(task, space, async (store) => {
       const [restoreTool, { etcd, snapshots }] = await Promise.all([findRestoreTool(this.host), this.spec()]);
       const { files } = this.host;
-      const reserveBytes = replayMinFreeBytes(
+      const routineBytes = replayMinFreeBytes(
         this.timeline.position?.status.dbSizeBytes ?? 0,
         snapshots?.minFreeBytes ?? Number.POSITIVE_INFINITY,
         (await deviceOf(files, etcd.dataDir)) === (await deviceOf(files, store.directory)),
       );
+      const reserveBytes = priority === 'low' ? routineBytes : Math.min(routineBytes, commandReserveBytes);
       const { heartbeatInterval, electionTimeout } = etcd;
       const launcher = await createLauncher(this.host, priority);
       return act(
@@ -386,6 +391,7 @@ export class KeyHistory implements LogArchive {
           heartbeatInterval,
           electionTimeout,
           reserveBytes,
+          expectedBytes,
         },
         store,
       );

@@ -2,6 +2,7 @@ import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import {
   type BinaryChunk,
   describeDefect,
+  etcdReserveBytes,
   Fault,
   type FileChunk,
   fileChunkBytesMax,
@@ -33,6 +34,7 @@ import type { WorkRequest } from './work/plan/choose-work-disk.js';
 import { type FoundSnapshot, SnapshotFinder } from './work/snapshot-finder.js';
 import { SnapshotReceiver } from './work/snapshot-receiver.js';
 import { WorkDirectories } from './work/work-directories.js';
+import { WorkingCopies } from './work/working-copies.js';
 
 /** A transfer keeps its turn for this long after a chunk, which also covers a reconnect. */
 const transferIdleMsMax = 30_000;
@@ -47,6 +49,7 @@ export class Snapshots {
   readonly task = new SingleTask();
   readonly marks: SnapshotMarks;
   readonly work: WorkDirectories;
+  readonly copies: WorkingCopies;
   readonly finder: SnapshotFinder;
   readonly receiver: SnapshotReceiver;
   private readonly layouts: Layouts;
@@ -59,7 +62,8 @@ export class Snapshots {
   constructor(private readonly host: AgentHost) {
     this.marks = new SnapshotMarks(host.files, host.clock);
     this.layouts = new Layouts(host);
-    this.work = new WorkDirectories(host, this.marks, () => this.store());
+    this.copies = new WorkingCopies(host, () => this.work.all(), this.task);
+    this.work = new WorkDirectories(host, this.marks, () => this.store(), this.copies);
     this.finder = new SnapshotFinder(host.files, this.work);
     this.receiver = new SnapshotReceiver(host, this.work, this.finder);
   }
@@ -227,6 +231,7 @@ export class Snapshots {
         ({ snapshot }) => snapshot.sha256 === sha256 && snapshot.origin === 'received',
       );
       for (const { store, snapshot } of copies) await store.remove(snapshot);
+      await this.copies.forget(sha256);
       return { removed: copies.length > 0 };
     });
   }
@@ -239,6 +244,8 @@ export class Snapshots {
     const { store, snapshot } = await this.finder.require(sha256);
     const file = store.pathOf(snapshot);
     await store.verifyStored(snapshot);
+    if ((await this.host.files.freeBytes(order.dataDir)) < etcdReserveBytes(2 * snapshot.bytes))
+      await this.copies.evict();
     this.restoring = `${order.dataDir}.part`;
     try {
       const isShared = !(await store.owns(snapshot));

@@ -7,6 +7,7 @@ import { listSegments } from '../history/archive/layout.js';
 import { SegmentStore } from '../history/archive/segment-store.js';
 import { writeBaseMarker } from '../history/base-snapshots.js';
 import { Snapshots } from '../snapshots/snapshots.js';
+import { reconnectMsMax } from '../snapshots/work/plan/copy-use.js';
 import { BackupNode } from '../testing/backup-node.js';
 import { createFile } from '../testing/data-files.js';
 import { DiskBudget } from './disk-budget.js';
@@ -136,20 +137,46 @@ test('the log is deleted oldest first and only while the archiver is stopped, an
 });
 
 test.each([
-  ['an hour on a full disk', hourMs, 0],
+  ['its command can no longer reconnect, on a full disk', reconnectMsMax - 1, 0],
   ['a day otherwise', 24 * hourMs, 1024 ** 4],
-])('a temporary file is deleted once it has not changed for %s', async (_, limitMs, freeBytes) => {
+])('a leftover is deleted after %s', async (_, limitMs, freeBytes) => {
   const { node, store, newest, enforce } = await setUp();
   node.freeBytes = freeBytes;
+  const startedMs = node.nowMs;
   const received = node.addSnapshot({ origin: 'received' });
-  for (const name of ['growing.part', 'idle.part', 'notes']) createFile(join(store.uploadDir, name));
+  for (const name of ['upload.part', 'notes']) createFile(join(store.uploadDir, name));
   await enforce();
-  node.nowMs += limitMs;
+  node.nowMs = startedMs + limitMs;
   expect(await enforce('idle')).toContainEqual(received);
   node.nowMs += 1;
-  createFile(join(store.uploadDir, 'growing.part'), 'more');
   expect((await enforce()).at(-1)).toEqual(newest);
-  expect(readdirSync(store.uploadDir).sort()).toEqual(['growing.part', 'notes']);
+  expect(readdirSync(store.uploadDir)).toEqual(['notes']);
+});
+
+test('a leftover gives way before any backup, and even to a member that is joining', async () => {
+  for (const observed of [{}, { journal: { joining: true } }]) {
+    const { node, older, newest, enforce } = await setUp(observed);
+    const { bytes } = node.addSnapshot({ origin: 'received' });
+    node.freeBytes = 'journal' in observed ? 0 : snapshotReserveBytes(dbSizeBytes, 0) - bytes;
+    node.nowMs += reconnectMsMax;
+    expect(await enforce()).toEqual([older, newest]);
+  }
+});
+
+test('a forecast counts the working copies as free, and names the backups that the restored data displaces', async () => {
+  const { node, store, older, newest, budget } = await setUp();
+  const { bytes } = node.addSnapshot({ origin: 'received' });
+  const request = { addedBytes: 5_000, dbSizeBytes: bytes };
+  node.freeBytes = snapshotReserveBytes(bytes, 0) + request.addedBytes;
+  expect(await budget.forecast(request)).toEqual({
+    remainingBytes: node.freeBytes + bytes - 5_000,
+    displaced: [],
+  });
+  node.freeBytes -= 1;
+  expect((await budget.forecast(request)).displaced).toEqual([
+    { kind: 'snapshot', path: store.pathOf(older) },
+  ]);
+  expect(await store.list()).toContainEqual(newest);
 });
 
 test.each([

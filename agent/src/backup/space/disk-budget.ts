@@ -1,12 +1,17 @@
 /** Applies `planDiskCleanup` to each file system. The snapshot schedule calls it, even if the topology has no snapshots. */
 
+import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import {
+  type AgentMethods,
   clusterFromSnapshotName,
   type DiskBudgetView,
   etcdReserveBytes,
+  Fault,
   formatBytes,
   historyIdOf,
   type MemberSpec,
+  type RpcParams,
+  type RpcResult,
   type StoredSnapshot,
   snapshotReserveBytes,
 } from '@etcd-agent/protocol';
@@ -25,7 +30,7 @@ import {
   quarantineDiskItems,
   type RemovableDiskItem,
   snapshotDiskItems,
-  TemporaryFiles,
+  workingDiskItems,
 } from './inventory.js';
 import { type FreeSpaceRequirements, planDiskCleanup, totalBytes } from './plan/plan-disk.js';
 import { retentionShortfall } from './plan/retention-shortfall.js';
@@ -36,18 +41,13 @@ export class DiskBudget implements SpaceBudget {
   reclaimableBytes = 0;
   private shortRetention: DiskBudgetView['shortRetention'] = null;
   private planned = { atMs: Number.NEGATIVE_INFINITY, generation: 0, dbSizeBytes: 0 };
-  private readonly temporaryFiles: TemporaryFiles;
-  private readonly localFiles: TemporaryFiles;
 
   constructor(
     private readonly host: AgentHost,
     private readonly healer: Pick<Healer, 'lastAssessment' | 'events'>,
-    private readonly snapshots: Pick<Snapshots, 'store' | 'task' | 'work' | 'finder'>,
+    private readonly snapshots: Pick<Snapshots, 'store' | 'task' | 'work' | 'copies'>,
     private readonly archiver: Pick<Archiver, 'whileStopped' | 'storedBytes'>,
-  ) {
-    this.temporaryFiles = new TemporaryFiles(host);
-    this.localFiles = new TemporaryFiles(host);
-  }
+  ) {}
 
   async view(): Promise<DiskBudgetView> {
     const spec = this.healer.lastAssessment()?.spec;
@@ -63,7 +63,41 @@ export class DiskBudget implements SpaceBudget {
         return retention === 'protected' ? [{ path, bytes, reason: 'latestRepair' }] : [];
       },
     );
-    return { shortRetention: this.shortRetention, kept };
+    const copies = await this.snapshots.copies.list();
+    const workingCopies = copies.map(({ path, bytes, use }) => ({ path, bytes, use }));
+    return { shortRetention: this.shortRetention, kept, workingCopies };
+  }
+
+  /** See `work.forecast`. The restored cluster starts a history of its own with a new snapshot. */
+  async forecast({
+    addedBytes,
+    dbSizeBytes: restoredBytes,
+  }: RpcParams<AgentMethods, 'work.forecast'>): Promise<RpcResult<AgentMethods, 'work.forecast'>> {
+    const { files } = this.host;
+    const { copies } = this.snapshots;
+    const spec = await this.host.store.spec();
+    if (spec === undefined) throw new Fault('refused', 'this node has not been configured yet');
+    const freeAfter = async (path: string) =>
+      (await files.freeBytes(path)) + (await copies.bytesOn(path, await copies.list()));
+    const remainingBytes = Math.max(0, (await freeAfter(spec.etcd.dataDir)) - addedBytes);
+    const dbSizeBytes = restoredBytes || this.planned.dbSizeBytes;
+    const displace = async () => {
+      const store = await this.snapshots.store();
+      const { needs, isShared, snapshots } = await this.inventory(spec, await store.list(), dbSizeBytes);
+      const logs = await logDiskItems(this.host, store, snapshots, '');
+      const quarantines = isShared ? await quarantineDiskItems(this.host, spec) : [];
+      const backups = [...snapshots, ...logs].map((item) => ({ ...item, retention: 'history' as const }));
+      const freeBytes = isShared ? remainingBytes : await freeAfter(store.directory);
+      // Without space for a new snapshot, the newest one stays protected.
+      const isReplaced = freeBytes + totalBytes(backups) - dbSizeBytes >= needs.snapshotBytes;
+      const items = [...(spec.snapshots && isReplaced ? backups : [...snapshots, ...logs]), ...quarantines];
+      const newBytes = spec.snapshots ? dbSizeBytes : 0;
+      const plans = [newBytes, 0].map((takenBytes) =>
+        planDiskCleanup(freeBytes - takenBytes, items, { ...needs, isSnapshotStarting: takenBytes === 0 }),
+      );
+      return [...new Set(plans.flatMap(({ remove }) => remove))].map(({ kind, path }) => ({ kind, path }));
+    };
+    return { remainingBytes, displaced: (await displace().catch(ignoreErrors(FileError))) ?? [] };
   }
 
   async enforce(
@@ -71,9 +105,10 @@ export class DiskBudget implements SpaceBudget {
     moment: 'idle' | 'beforeSnapshot' | 'afterSnapshot',
   ): Promise<void> {
     const assessment = this.healer.lastAssessment();
-    if (assessment === undefined || this.isReserveInUse(assessment)) return;
-    if (!this.beginRound(assessment, moment === 'idle')) return;
+    if (assessment === undefined) return;
     try {
+      if (this.isReserveInUse(assessment)) return await this.removeLeftoversForEtcd(assessment);
+      if (!this.beginRound(assessment, moment === 'idle')) return;
       await this.remove(await this.plan(assessment, stored, moment === 'beforeSnapshot'));
     } catch (error) {
       this.host.log.warn({ err: error }, 'cannot apply the disk budget');
@@ -86,6 +121,17 @@ export class DiskBudget implements SpaceBudget {
     if (assessment === undefined || this.isReserveInUse(assessment)) return;
     if (!this.beginRound(assessment, true)) return;
     await this.remove(await this.planDataDisk(assessment, await this.listLocalItems(assessment.spec)));
+  }
+
+  /** A rejoin or a defragmentation must not cost any history, but may need the space of a leftover. */
+  private async removeLeftoversForEtcd({ spec }: HealAssessment): Promise<void> {
+    if (this.snapshots.task.current !== undefined) return;
+    if ((await this.host.files.freeBytes(spec.etcd.dataDir)) >= etcdReserveBytes(this.planned.dbSizeBytes))
+      return;
+    const copies = workingDiskItems(await this.snapshots.copies.list());
+    await this.removeEach(
+      copies.filter(({ retention }) => retention === 'leftover' || retention === 'expired'),
+    );
   }
 
   /** Returns false if the previous plan is recent enough. */
@@ -112,35 +158,14 @@ export class DiskBudget implements SpaceBudget {
     stored: readonly StoredSnapshot[],
     isSnapshotStarting: boolean,
   ): Promise<RemovableDiskItem[]> {
-    const { files, clock } = this.host;
     const { dbSizeBytes } = this.planned;
-    const { snapshots: policy, etcd } = spec;
+    const { snapshots: policy } = spec;
     const store = await this.snapshots.store();
-    const isShared = (await deviceOf(files, etcd.dataDir)) === (await deviceOf(files, store.directory));
+    const { isShared, snapshots, ...inventory } = await this.inventory(spec, stored, dbSizeBytes);
+    const needs = { ...inventory.needs, isClusterDown: isClusterDown(observed), isSnapshotStarting };
     const localItems = await this.listLocalItems(spec);
-
-    const etcdBytes = etcdReserveBytes(dbSizeBytes);
-    const needs: FreeSpaceRequirements = {
-      isClusterDown: isClusterDown(observed),
-      etcdBytes: isShared ? etcdBytes : 0,
-      archiveBytes: policy?.continuous ? etcdBytes + policy.minFreeBytes : 0,
-      snapshotBytes: policy ? snapshotReserveBytes(dbSizeBytes, policy.minFreeBytes) : 0,
-      isSnapshotStarting,
-    };
-    const freeBytes = await files.freeBytes(store.directory);
-    const scheduled = stored.filter(
-      ({ name, origin }) => origin === 'scheduled' && clusterFromSnapshotName(name) === spec.cluster.name,
-    );
-    const snapshots = await snapshotDiskItems(
-      store,
-      scheduled,
-      policy?.everyMs ?? Number.POSITIVE_INFINITY,
-      clock.now().getTime(),
-    );
-    const temporary = await this.temporaryFiles.list(
-      [store],
-      stored.map((snapshot) => ({ store, snapshot })),
-    );
+    const freeBytes = await this.host.files.freeBytes(store.directory);
+    const temporary = workingDiskItems(await this.snapshots.copies.list([store]));
     const others = [...temporary, ...(isShared ? localItems : [])];
     const isShort = freeBytes < Math.max(needs.etcdBytes, needs.snapshotBytes);
     const logs = isShort ? await logDiskItems(this.host, store, snapshots, historyIdOf(spec.cluster)) : [];
@@ -158,6 +183,29 @@ export class DiskBudget implements SpaceBudget {
     this.shortRetention = policy ? retentionShortfall(policy, space) : null;
     if (isShared) return [...plan.remove];
     return [...plan.remove, ...(await this.planDataDisk({ spec, observed }, localItems))];
+  }
+
+  /** Describes the snapshot directory's disk. `isShared` is true if etcd's data is on it too. */
+  private async inventory(spec: MemberSpec, stored: readonly StoredSnapshot[], dbSizeBytes: number) {
+    const { files, clock } = this.host;
+    const { snapshots: policy, etcd } = spec;
+    const store = await this.snapshots.store();
+    const isShared = (await deviceOf(files, etcd.dataDir)) === (await deviceOf(files, store.directory));
+    const etcdBytes = etcdReserveBytes(dbSizeBytes);
+    const needs: Omit<FreeSpaceRequirements, 'isSnapshotStarting'> = {
+      etcdBytes: isShared ? etcdBytes : 0,
+      archiveBytes: policy?.continuous ? etcdBytes + policy.minFreeBytes : 0,
+      snapshotBytes: policy ? snapshotReserveBytes(dbSizeBytes, policy.minFreeBytes) : 0,
+    };
+    const scheduled = stored.filter(
+      ({ name, origin }) => origin === 'scheduled' && clusterFromSnapshotName(name) === spec.cluster.name,
+    );
+    const everyMs = policy?.everyMs ?? Number.POSITIVE_INFINITY;
+    return {
+      isShared,
+      needs,
+      snapshots: await snapshotDiskItems(store, scheduled, everyMs, clock.now().getTime()),
+    };
   }
 
   private async planDataDisk(
@@ -178,8 +226,8 @@ export class DiskBudget implements SpaceBudget {
     const { files } = this.host;
     const dataDevice = await deviceOf(files, spec.etcd.dataDir);
     const localItems: RemovableDiskItem[] = [];
-    const { work, finder } = this.snapshots;
-    const workingFiles = await this.localFiles.list(await work.local(), await finder.list('local'));
+    const { work, copies } = this.snapshots;
+    const workingFiles = workingDiskItems(await copies.list(await work.local()));
     // Deleting a WAL or a working file on a separate disk frees nothing here.
     for (const item of [...(await quarantineDiskItems(this.host, spec)), ...workingFiles])
       if ((await deviceOf(files, item.path)) === dataDevice) localItems.push(item);

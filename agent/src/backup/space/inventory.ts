@@ -4,11 +4,12 @@ import type { MemberSpec, StoredSnapshot } from '@etcd-agent/protocol';
 import { listRepairQuarantines, removeQuarantine } from '../../heal/execute/quarantines.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { fileBytes } from '../../member/data/file-systems.js';
-import { listDirectory, listHistories, listSegments, segmentPath } from '../history/archive/layout.js';
+import { listHistories, listSegments, segmentPath } from '../history/archive/layout.js';
 import { listBaseSnapshots } from '../history/base-snapshots.js';
 import { lastTakenBy, snapshotAges } from '../snapshots/retention/snapshot-order.js';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
-import type { FoundSnapshot } from '../snapshots/work/snapshot-finder.js';
+import { reconnectMsMax } from '../snapshots/work/plan/copy-use.js';
+import type { WorkingCopy } from '../snapshots/work/working-copies.js';
 import type { DiskItem, RetentionClass } from './plan/plan-disk.js';
 
 export interface RemovableDiskItem extends DiskItem {
@@ -19,9 +20,8 @@ export interface RemovableDiskItem extends DiskItem {
 
 type Host = Pick<AgentHost, 'files' | 'clock' | 'heal'>;
 
-/** A temporary file that has not changed for this long gives way if space is short. */
-const abandonedMs = 3_600_000;
-const temporaryMsMax = 24 * 3_600_000;
+/** Until then, a rerun of a killed command can resume its transfer. */
+const leftoverMsMax = 24 * 3_600_000;
 
 /** @param scheduled oldest first */
 export async function snapshotDiskItems(
@@ -106,43 +106,16 @@ export async function quarantineDiskItems(host: Host, spec: MemberSpec): Promise
   return Promise.all(found);
 }
 
-/** Partial transfers, and received or replayed snapshots. Their age is monotonic, so a clock step deletes none. */
-export class TemporaryFiles {
-  private firstSeenMs = new Map<string, number>();
-
-  constructor(private readonly host: Host) {}
-
-  async list(
-    stores: readonly SnapshotStore[],
-    stored: readonly FoundSnapshot[],
-  ): Promise<RemovableDiskItem[]> {
-    const { files, clock } = this.host;
-    const found = stored
-      .filter(({ snapshot }) => snapshot.origin === 'received')
-      .map(({ store, snapshot }) => ({
-        path: store.pathOf(snapshot),
-        bytes: snapshot.bytes,
-        remove: () => store.remove(snapshot),
-      }));
-    for (const { uploadDir } of stores)
-      for (const name of await listDirectory(uploadDir, files)) {
-        const path = join(uploadDir, name);
-        if (name.endsWith('.part'))
-          found.push({ path, bytes: await fileBytes(files, path), remove: () => files.remove(path) });
-      }
-    const previous = this.firstSeenMs;
-    this.firstSeenMs = new Map();
-    return found.map((file) => {
-      const key = `${file.path} ${file.bytes}`;
-      const sinceMs = previous.get(key) ?? clock.monotonicMs();
-      this.firstSeenMs.set(key, sinceMs);
-      const ageMs = clock.monotonicMs() - sinceMs;
-      return { ...file, kind: 'temporary', ageMs, retention: temporaryRetention(ageMs) };
-    });
-  }
-}
-
-function temporaryRetention(ageMs: number): RetentionClass {
-  if (ageMs > temporaryMsMax) return 'expired';
-  return ageMs > abandonedMs ? 'abandoned' : 'inUse';
+/** A kept copy is protected rather than in use, because it may stay for days. */
+export function workingDiskItems(copies: readonly WorkingCopy[]): RemovableDiskItem[] {
+  const retentionOf = ({ use, idleMs }: WorkingCopy): RetentionClass => {
+    if (use === 'leftover') return idleMs > leftoverMsMax ? 'expired' : 'leftover';
+    return use === 'command' || idleMs < reconnectMsMax ? 'inUse' : 'protected';
+  };
+  return copies.map((copy) => ({
+    ...copy,
+    kind: 'temporary',
+    ageMs: copy.idleMs,
+    retention: retentionOf(copy),
+  }));
 }

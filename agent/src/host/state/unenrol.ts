@@ -13,7 +13,7 @@ type Host = Pick<AgentHost, 'files' | 'paths'>;
 
 const clusterRecords =
   `backup-owner cluster-outages coordinator-state data-dir dependent-units disk-rollback dispute drain
-  healing identity identity.previous-[0-9a-f-]+ independence lost-writes member-spec new-coordinator outages
+  healing identity identity.previous-[0-9a-f-]+ independence kept-copies lost-writes member-spec new-coordinator outages
   pending-enrolment positions repair replaced-backups retirement scrub snapshot-directories snapshot-history
   snapshot-mount trial undecided-snapshots uploads webhook written-files zeroed-values`.split(/\s+/);
 const otherClusterFiles =

@@ -2,7 +2,7 @@
 
 import { type Problem, problemLines } from '@etcd-agent/protocol';
 import { logArchiveLines } from '../../cluster/status/backups/archived-log.js';
-import { quarantineLines } from '../../cluster/status/backups/disk-budgets.js';
+import { quarantineLines, workingCopyLines } from '../../cluster/status/backups/disk-budgets.js';
 import { scheduledSnapshotLines } from '../../cluster/status/backups/scheduled-snapshots.js';
 import { stateBackupLine } from '../../cluster/status/backups/state-backup.js';
 import { uploadStatusLines } from '../../cluster/status/backups/uploaded-snapshots.js';
@@ -72,6 +72,7 @@ function summaryLines(diagnosis: Diagnosis): string[] {
     ...uploadStatusLines(uploads, isComplete),
     ...logArchiveLines(archive),
     ...quarantineLines(diskBudgets),
+    ...workingCopyLines(diskBudgets),
     ...webhookStatusLines(facts.webhook),
     ...local,
   ];

@@ -7,6 +7,7 @@ import type { Command } from 'commander';
 import { setConvergeFile } from '../../base/advice/apply-commands.js';
 import { rerunToResumeAdvice } from '../../base/advice/retry.js';
 import { Cancellation } from '../../base/cancellation.js';
+import { endCommand, hasCleanups, interruptCommand } from '../../base/command-end.js';
 import type { CommandContext } from '../../base/context.js';
 import { exitCodes, Failure } from '../../base/failure.js';
 import { setNoticeListener, showNotice } from '../../base/notices.js';
@@ -17,6 +18,10 @@ import { outputFormatOption } from '../definitions/shared-options.js';
 import { commandHandlers } from './handlers.js';
 
 const runnable: { readonly [Name in CommandName]: CommandDefinition<CliOptions<Name>> } = definitions;
+
+/** A host that does not respond in this time treats the command's working copies as leftovers. */
+const cleanupMsMax = 10_000;
+const interruptedCleanupMsMax = 2_000;
 
 type Context = CommandContext & { readonly usedStateDir: boolean };
 
@@ -65,6 +70,7 @@ export async function runCommand<Name extends CommandName>(name: Name, parsed: C
     for (const each of errors) writeStderr(formatFailure(each).text);
     process.exitCode = formatFailure(error).exitCode;
   }
+  await endCommand(cleanupMsMax);
   if (!context?.usedStateDir || definition.skipsStateBackup) return;
   // Load the backup code only if the state directory has a backup key.
   if (existsSync(join(context.stateDir, 'backup-key.json')))
@@ -95,8 +101,10 @@ function exitOnSignals(
 ): void {
   // A spinner replaces this method, and holds the output back until its phase finishes.
   const writeNow = process.stderr.write.bind(process.stderr);
+  let isExiting = false;
   for (const name of ['SIGINT', 'SIGTERM'] as const) {
     process.on(name, () => {
+      if (isExiting) exitNow(exitCodes.interrupted);
       const response = cancellation.request();
       if (response.kind === 'deferred')
         showNotice(
@@ -105,7 +113,10 @@ function exitOnSignals(
       if (response.kind !== 'now') return;
       const { outage } = cancellation;
       writeNow(`\n${outage === undefined ? message() : `interrupted; ${outage.describe()}`}\n`);
-      exitNow(exitCodes.interrupted);
+      if (!hasCleanups()) exitNow(exitCodes.interrupted);
+      isExiting = true;
+      interruptCommand();
+      void endCommand(interruptedCleanupMsMax).then(() => exitNow(exitCodes.interrupted));
     });
   }
 }

@@ -2,6 +2,7 @@
  * Connects to one agent over mutual TLS. The agent's certificate must be signed by the agent CA and must identify the
  * expected node and cluster.
  */
+
 import { type Certificate, certificatePem, readCertificate } from '@etcd-agent/pki';
 import { DialError, dialLink, type LinkChannel } from '@etcd-agent/platform';
 import {
@@ -23,6 +24,7 @@ import { system } from '../../base/system.js';
 import type { LinkCredentials } from '../../store/ca/authority.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { version } from '../../version.js';
+import { withCommandOwner } from './command-owner.js';
 import { SlowCallError } from './dial-error.js';
 import {
   type AgentConnection,
@@ -72,10 +74,11 @@ export async function dialNode(
   current: string | Pin | undefined,
   { mayBeExpired = false, reconnect = 'persistent', replacements }: DialNodeOptions = {},
 ): Promise<NodeLink> {
-  const dial = async () => {
+  const open = async () => {
     const pins = current === undefined ? undefined : [current, ...((await replacements?.()) ?? [])];
     return openConnection(nodeAddress, cluster, credentials, pins, mayBeExpired);
   };
+  const dial = async () => withCommandOwner(nodeAddress.name, await open(), open);
   // An agent that is down from the start is reported at once, because many commands continue without it.
   const first = await dial().catch((error: unknown) => {
     if (isConnectionReset(error)) return dial();

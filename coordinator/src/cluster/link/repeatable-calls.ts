@@ -186,6 +186,11 @@ const rules: { readonly [M in keyof AgentMethods]: Rule<M> } = {
   'stateCopy.describe': 'readOnly',
   'stateCopy.read': 'readOnly',
   'stateCopy.write': 'idempotent',
+  'work.begin': 'idempotent',
+  'work.end': 'idempotent',
+  'work.forecast': 'readOnly',
+  'work.keep': 'idempotent',
+  'work.space': 'readOnly',
   'webhook.configure': 'idempotent',
   'webhook.status': 'readOnly',
   // Each request posts a message.

@@ -6,6 +6,10 @@ import { pathSchema } from '../schemas/scalars.js';
 
 const bytes = z.number().min(0);
 
+/** `disconnected` is a copy whose command may yet reconnect. See `keptCopySchema` for `operation` and `survivor`. */
+const workingCopyUseSchema = z.enum(['command', 'operation', 'survivor', 'disconnected', 'leftover']);
+export type WorkingCopyUse = z.infer<typeof workingCopyUseSchema>;
+
 const diskBudgetSchema = z.object({
   /** Null unless fewer snapshots fit than the topology keeps. `fits` is 0 if no new one can be taken. */
   shortRetention: z
@@ -13,6 +17,8 @@ const diskBudgetSchema = z.object({
     .nullable(),
   /** The quarantines that the agent never deletes. `operator` covers every one that no finished repair created. */
   kept: z.array(z.object({ path: z.string(), bytes, reason: z.enum(['latestRepair', 'operator']) })),
+  /** The databases that commands have sent or built. Agents below level 15 omit it. */
+  workingCopies: z.array(z.object({ path: z.string(), bytes, use: workingCopyUseSchema })).optional(),
 });
 export type DiskBudgetView = z.infer<typeof diskBudgetSchema>;
 

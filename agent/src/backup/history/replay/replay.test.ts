@@ -8,13 +8,18 @@ import * as feeding from './feed.js';
 import { ReplayFollower } from './follower.js';
 import { replayLog } from './replay.js';
 
+/** The temporary etcd takes this at its start, in addition to `freeBytes`. */
+const walBytes = 128 * 1024 ** 2;
+
 /** The reserve is 1,000 bytes. The base takes 100 bytes, each of two segments 200, and a defragmented copy 50. */
 async function replayWith(freeBytes: number) {
   const { directory } = new BackupNode();
   const file = createFile(join(directory, 'db'), databaseBytes());
   const state = { etcd: 'not started', segments: 0, isDefragmented: false };
   vi.spyOn(linuxFiles, 'usedBytes').mockResolvedValue(100);
-  vi.spyOn(linuxFiles, 'freeBytes').mockImplementation(async () => freeBytes - 200 * state.segments);
+  vi.spyOn(linuxFiles, 'freeBytes').mockImplementation(
+    async () => freeBytes + (state.etcd === 'not started' ? walBytes : 0) - 200 * state.segments,
+  );
   vi.spyOn(ReplayFollower, 'start').mockImplementation(async () => {
     state.etcd = 'running';
     return {

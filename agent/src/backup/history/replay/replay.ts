@@ -12,12 +12,16 @@ import { feedLogEntries } from './feed.js';
 import { ReplayFollower, type ReplayFollowerOptions } from './follower.js';
 
 const largeSegmentBytes = 2 * 1024 ** 2;
+/** The temporary etcd allocates its first WAL segment and the next one. */
+const followerWalBytes = 128 * 1024 ** 2;
 /** Less free space than this share of the file is not worth a copy of the database. */
 const freeShareMin = 0.05;
 
 export interface ReplayOptions extends ReplayFollowerOptions {
   /** The replay fails before the free disk space falls below this. */
   readonly reserveBytes: number;
+  /** The size that the result may reach, for the advice if the space runs out. */
+  readonly expectedBytes?: number;
   /** Set if the result may be restored. It is then defragmented if it takes more than half of this quota. */
   readonly quotaBytes?: number;
 }
@@ -29,7 +33,7 @@ export async function replayLog(
   segments: AsyncIterable<LogSegment>,
   target: ReplayTarget,
 ): Promise<{ readonly path: string; readonly revision: number }> {
-  await requireSpace(options, await linuxFiles.usedBytes(base.file));
+  await requireSpace(options, (await linuxFiles.usedBytes(base.file)) + followerWalBytes);
   const follower = await ReplayFollower.start(options, base.file, base.checksum);
   try {
     const revision = await feedLogEntries(follower, base.index, withinResources(options, segments), target);
@@ -90,13 +94,18 @@ async function* withinResources(
   }
 }
 
+/** The error asks for the space of the whole command, because the scratch files hide how much was free at its start. */
 export async function requireSpace(
-  { directory, reserveBytes }: Pick<ReplayOptions, 'directory' | 'reserveBytes'>,
+  options: Pick<ReplayOptions, 'directory' | 'reserveBytes' | 'expectedBytes' | 'quotaBytes'>,
   bytes: number,
 ): Promise<void> {
-  const freeBytes = await linuxFiles.freeBytes(directory);
-  if (freeBytes < reserveBytes + bytes)
-    throw new Error(
-      `${directory} has ${formatBytes(freeBytes)} free, but the replay and etcd need more than ${formatBytes(reserveBytes + bytes)}; free up disk space there`,
-    );
+  const { directory, reserveBytes, expectedBytes = 0, quotaBytes } = options;
+  if ((await linuxFiles.freeBytes(directory)) >= reserveBytes + bytes) return;
+  const isRestored = quotaBytes !== undefined;
+  // The result may be followed by an edited copy and by the restored data.
+  const copies = isRestored ? 3 : 2;
+  const neededBytes = reserveBytes + Math.max(bytes, followerWalBytes + copies * expectedBytes);
+  throw new Error(
+    `${directory} has too little space for the replay; free up disk space until ${formatBytes(neededBytes)} is free there${isRestored ? ', and for a restore, as much on the other nodes' : ''}`,
+  );
 }

@@ -25,13 +25,16 @@ import { removeTestRestores } from '../test-restore.js';
 import {
   chooseWorkDisk,
   describeShortage,
+  isAmple,
   usableBytes,
   type WorkDisk,
   type WorkRequest,
 } from './plan/choose-work-disk.js';
+import type { WorkingCopies } from './working-copies.js';
 
 interface Candidate extends WorkDisk {
   readonly store: SnapshotStore;
+  readonly hasData: boolean;
 }
 
 interface Candidates {
@@ -52,11 +55,12 @@ export class WorkDirectories {
     private readonly host: AgentHost,
     private readonly marks: SnapshotMarks,
     private readonly backups: () => Promise<SnapshotStore>,
+    private readonly copies: Pick<WorkingCopies, 'evict' | 'evictableBytes'>,
   ) {}
 
   /** Returns a prepared directory, or throws a Fault that says how much space each disk needs. */
   async choose(request: WorkRequest): Promise<SnapshotStore> {
-    return (await this.chooseAmong(await this.inspect(), request)).store;
+    return (await this.chooseAmong(await this.inspectFor(request), request)).store;
   }
 
   /** Runs work in the chosen directory, then removes its scratch files and processes. Call this within `Snapshots.task`. */
@@ -72,7 +76,7 @@ export class WorkDirectories {
     request: WorkRequest,
     act: (work: SnapshotStore, reserveBytes?: number) => Promise<T>,
   ): Promise<T> {
-    const first = await this.chooseAmong(await this.inspect(), request);
+    const first = await this.chooseAmong(await this.inspectFor(request), request);
     try {
       return await this.runIn(first.store, act);
     } catch (error) {
@@ -92,12 +96,20 @@ export class WorkDirectories {
   }
 
   /** Returns the directory with the most space for working files. It writes nothing, because a share may hang. */
-  async capacity(backups: {
-    readonly isWritable: boolean;
-  }): Promise<{ directory: string; freeBytes: number }> {
-    const [largest] = (await this.inspect()).disks
-      .filter(({ kind }) => kind === 'state' || kind === 'data' || backups.isWritable)
-      .sort((a, b) => usableBytes(b) - usableBytes(a));
+  async capacity(
+    backups: { readonly isWritable: boolean },
+    scope: 'allDisks' | 'otherDisks' = 'allDisks',
+  ): Promise<{ directory: string; freeBytes: number }> {
+    const disks: Candidate[] = [];
+    for (const disk of (await this.inspect()).disks) {
+      const isUsable = disk.kind === 'state' || disk.kind === 'data' || backups.isWritable;
+      if (isUsable && (scope === 'allDisks' || !disk.hasData))
+        disks.push({
+          ...disk,
+          freeBytes: disk.freeBytes + (await this.copies.evictableBytes(disk.directory)),
+        });
+    }
+    const [largest] = disks.sort((a, b) => usableBytes(b) - usableBytes(a));
     if (largest === undefined) return { directory: this.host.paths.stateDir, freeBytes: 0 };
     return { directory: largest.directory, freeBytes: usableBytes(largest) };
   }
@@ -117,6 +129,13 @@ export class WorkDirectories {
   /** Like `local`, followed by the snapshot directory. */
   async all(): Promise<SnapshotStore[]> {
     return [...(await this.local()), await this.backups()];
+  }
+
+  /** The disk budget makes the space for routine work, and spares a command that may yet reconnect. */
+  private async inspectFor(request: WorkRequest): Promise<Candidates> {
+    const candidates = await this.inspect();
+    const isShort = !request.isRoutine && !candidates.disks.some((disk) => isAmple(disk, request));
+    return isShort && (await this.copies.evict()) ? this.inspect() : candidates;
   }
 
   private async chooseAmong(candidates: Candidates, request: WorkRequest): Promise<Candidate> {
@@ -169,7 +188,7 @@ export class WorkDirectories {
       // A partial transfer is resumed or replaced, so it must not move the next attempt to another disk.
       const freeBytes = (await files.freeBytes(store.directory)) + (await files.usedBytes(store.uploadDir));
       if (kind !== 'data' || data?.device !== (await deviceOf(files, paths.stateDir)))
-        candidates.disks.push({ kind, directory, store, freeBytes, reserveBytes });
+        candidates.disks.push({ kind, directory, store, hasData, freeBytes, reserveBytes });
     };
     const backups = await this.backups();
     await this.kindOf(backups)

@@ -10,7 +10,9 @@ export type RetentionClass =
   /** A file that a running command needs. It counts as free space, so that it does not displace any history. */
   | 'inUse'
   | 'expired'
-  /** A file that an interrupted command has probably left behind, or a wrong or damaged snapshot. */
+  /** A working copy of a command that was killed. It gives way to every need, and before anything else. */
+  | 'leftover'
+  /** A wrong or damaged snapshot. */
   | 'abandoned'
   | 'history'
   | 'newestLog';
@@ -58,6 +60,8 @@ export function planDiskCleanup<Item extends DiskItem>(
     }
   };
 
+  const leftovers = select('leftover');
+  freeUpTo(Math.max(etcdBytes, archiveBytes, snapshotBytes), leftovers);
   if (isClusterDown) {
     freeUpTo(Math.min(etcdBytes, etcdReserveBytes(0)), history);
     return { remove, reclaimableBytes: totalBytes([...history, ...newestLog]) };

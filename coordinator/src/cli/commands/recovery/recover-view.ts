@@ -77,6 +77,7 @@ export function recoveryPlanText(cluster: string, plan: RecoveryPlan, source: Re
   return [
     ...(plan.kind === 'salvage' ? salvageChoice(cluster, plan, source) : survivorChoice(cluster, plan)),
     ...[summary, ...caveats, ...warnings(plan)].map((sentence) => `  - ${sentence}`),
+    ...(source.remaining === undefined ? [] : [`  ${source.remaining}`]),
     ...source.warnings.map((warning) => `  warning: ${warning}`),
     ...review.map((line) => `  ${line}`),
     '',

@@ -40,6 +40,7 @@ export function restorePlanText(
       ? [`  to list any newer writes: ${coordinator()} data log '' --since ${BigInt(until.revision) + 1n}`]
       : []),
     ...(plan.bumpRevision === 0 ? [] : [`  the revision will be raised by ${plan.bumpRevision}`]),
+    ...(plan.remaining === undefined ? [] : [`  ${plan.remaining}`]),
     ...plan.warnings.map((line) => `  warning: ${line}`),
     ...formatReview(tested.reviewed.findings).map((line) => `  ${line}`),
     'Steps:',
@@ -49,7 +50,7 @@ export function restorePlanText(
 
 export function undoPlanText(
   { losses, steps, source, goesBack }: RestoreUndoPlan,
-  { cluster: { topology }, of, former: { clusterId }, previous }: RestoreUndoObservation,
+  { cluster: { topology }, of, former: { clusterId }, previous, space }: RestoreUndoObservation,
 ): string {
   return [
     `Undo restore ${of} of ${topology.name}: return to ${source === undefined ? `cluster ${clusterId}` : `the data of cluster ${clusterId}`}`,
@@ -63,6 +64,8 @@ export function undoPlanText(
     ...(previous.kind === 'moveBack' && previous.why !== undefined
       ? [`  to raise the revision instead, first correct this: ${previous.why}`]
       : []),
+    ...(space.remaining === undefined ? [] : [`  ${space.remaining}`]),
+    ...space.warnings.map((line) => `  warning: ${line}`),
     ...formatReview(previous.reviewed.findings).map((line) => `  ${line}`),
     'Steps:',
     formatNumberedSteps(steps).replace(/^/gm, ' '),

@@ -199,11 +199,7 @@ async function restoreFrom(
       ...(omitted && { omitted }),
     },
     table: preview(plan, observed),
-    notes: [
-      'a copy of the snapshot remains on these nodes',
-      ...notes,
-      ...(flags.dryRun ? [nextStep(rerunCommandWithoutDryRun())] : []),
-    ],
+    notes: [...notes, ...(flags.dryRun ? [nextStep(rerunCommandWithoutDryRun())] : [])],
   };
 }
 
@@ -296,7 +292,8 @@ async function undoRestore(context: CommandContext, flags: CliOptions<'restore u
   return {
     document: {
       ...plan,
-      ...reviewDocument(observed.previous.reviewed.findings),
+      ...reviewDocument(observed.previous.reviewed.findings, observed.space.warnings),
+      remaining: observed.space.remaining,
       kind: 'RestoreUndoPlan',
       cluster: observed.cluster.topology.name,
       operation: observed.of,

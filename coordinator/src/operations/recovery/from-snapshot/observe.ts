@@ -94,6 +94,11 @@ async function observeNodes(
       const found = await query(connections, nodeAddress, system.randomUUID());
       if (found.kind === 'silent') return { name, ...found };
       const { dataDir, fileSystem, freeBytes, moveBlocker } = found.view;
+      const [space] = await collectAnswers(
+        linksForNodes(connections, [name]),
+        'the space for working files',
+        ({ call }) => call('work.space', {}),
+      );
       const isKnown = dataDir.kind === 'foreign' && known.includes(dataDir.clusterId ?? '');
       const data =
         dataDir.kind === 'missing' || dataDir.kind === 'empty'
@@ -108,7 +113,8 @@ async function observeNodes(
         dataDir: nodeAddress.dataDir,
         data,
         fileSystem,
-        freeBytes,
+        freeBytes: freeBytes + (space?.value.evictableBytes ?? 0),
+        work: space?.value,
         moveBlocker,
         revision: revisions.get(name),
       };

@@ -91,7 +91,11 @@ async function choosePreRestoreData(
         review = await reviewSnapshot(cluster, progress, opened, exact);
         const unedited = review.approveUnedited(quarantines);
         if (unedited !== undefined && !prefersSnapshot) return { kind: 'moveBack', reviewed: unedited };
-        const { nodes } = await planUndoFromSnapshot(target, { bytes: snapshot.bytes, content: undefined });
+        const { nodes } = await planUndoFromSnapshot(target, {
+          bytes: snapshot.bytes,
+          holder: source,
+          content: undefined,
+        });
         const links = linksForNodes(connections, nodes);
         return {
           kind: 'snapshot',
@@ -143,7 +147,7 @@ async function wasDisputed({ connections, facts }: RestoreUndoTarget): Promise<b
 /** Plans the restore of the previous data's snapshot. */
 export async function planUndoFromSnapshot(
   { cluster, record, connections, etcd, facts: { without } }: RestoreUndoTarget,
-  snapshot: Pick<RestoreFacts['snapshot'], 'bytes' | 'content'>,
+  snapshot: Pick<RestoreFacts['snapshot'], 'bytes' | 'holder' | 'content'>,
 ) {
   const observed = await observeForRestore(cluster, record, connections, etcd);
   const facts = { ...observed, without, snapshot: { ...observed.snapshot, ...snapshot } };

@@ -27,8 +27,10 @@ import type { ClusterOperationResult } from './pipeline/run-operation.js';
 import { operationAuditDetails } from './pipeline/run-operation.js';
 import type { PreparedSnapshot } from './pipeline/stages.js';
 import { installData, isStillCurrent, prepareSnapshot } from './pipeline/stages.js';
+import { forecastDiskSpace } from './pipeline/working-copies.js';
 import { authWarnings, requireLoginUser } from './plan/authentication.js';
 import type { RestoreEtcdChoice } from './plan/choose-etcd.js';
+import type { SpaceOutlook } from './plan/disk-space.js';
 import type { RestoreFacts, RestorePlan } from './plan/plan-restore.js';
 import { requireRestorable } from './plan/plan-restore.js';
 import type { OriginalRestoreOptions } from './plan/rerun.js';
@@ -56,7 +58,8 @@ export interface RestoreObservation {
   readonly etcd: RestoreEtcdChoice;
   readonly facts: RestoreFacts;
   readonly auth: { readonly before: KnownAuthSettings | undefined; readonly snapshot: AuthSettings };
-  readonly tested: PreparedSnapshot & Pick<RestorePlan, 'losses' | 'warnings'>;
+  readonly tested: PreparedSnapshot &
+    Pick<RestorePlan, 'losses' | 'warnings'> & { readonly space: SpaceOutlook };
 }
 
 const refused = 'cannot start the restore';
@@ -113,7 +116,8 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
         observeSnapshotOrigin(cluster, record, snapshot, prepared),
       );
       const unread = describeUnreadBackups(await findUnreadBackups(cluster.topology, links));
-      this.tested = { ...prepared, ...origin, warnings: [...origin.warnings, ...unread] };
+      const space = await forecastDiskSpace(links, snapshot.copy.bytes);
+      this.tested = { ...prepared, ...origin, space, warnings: [...origin.warnings, ...unread] };
     }
     const [facts, before] = await Promise.all([observeFacts(), expectedAuth(cluster, record)]);
     if (cluster.topology.etcd.clientCertificates !== undefined)
@@ -135,10 +139,12 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
     return {
       ...plan,
       losses: [...plan.losses, ...tested.losses],
+      remaining: tested.space.remaining,
       warnings: [
         ...(defect === undefined ? [] : [`${name} ${describeDefect(defect)}`]),
         ...plan.warnings,
         ...tested.warnings,
+        ...tested.space.warnings,
         ...authWarnings(auth.before, auth.snapshot, etcd.version),
       ],
     };
@@ -240,10 +246,12 @@ export async function readRecordForRestore(cluster: Cluster): Promise<ClusterRec
 }
 
 function snapshotFacts(
-  { copy: { bytes }, seal, backend }: OpenSnapshot,
+  { copy, seal, backend }: OpenSnapshot,
   prepared: PreparedSnapshot | undefined,
 ): RestoreFacts['snapshot'] {
-  if (prepared === undefined) return { bytes, seal, isKubernetes: false, content: undefined };
+  const { bytes } = copy;
+  const holder = copy.kind === 'host' ? copy.link.nodeAddress.name : undefined;
+  if (prepared === undefined) return { bytes, holder, seal, isKubernetes: false, content: undefined };
   const { reviewed, content } = prepared;
   // The plan counts the lost writes from the snapshot's own revision, not from the one that an edit adds.
   const { revision } = reviewed.data.edited === undefined ? content : backend;

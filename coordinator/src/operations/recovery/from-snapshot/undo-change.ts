@@ -28,7 +28,9 @@ import type { ClusterOperationContext, ClusterOperationResult } from './pipeline
 import { operationAuditDetails } from './pipeline/run-operation.js';
 import type { PreparedSnapshot } from './pipeline/stages.js';
 import { installData, isStillCurrent } from './pipeline/stages.js';
+import { forecastDiskSpace } from './pipeline/working-copies.js';
 import { loginUserMissingAdvice } from './plan/advice.js';
+import type { SpaceOutlook } from './plan/disk-space.js';
 import {
   type RestoreUndoFacts,
   type RestoreUndoPlan,
@@ -46,6 +48,7 @@ import { readPreviousEtcdBinaries } from './restore-etcd.js';
 
 export type RestoreUndoObservation = Awaited<ReturnType<typeof observe>> & {
   readonly previous: PreRestoreData;
+  readonly space: SpaceOutlook;
 };
 
 interface UndoRequest {
@@ -70,7 +73,12 @@ export function undoRestoreChange(
       const target = await observe(scope, stateDir, without);
       const isReusable = last !== undefined && (await isStillPrepared(last, target));
       const previous = isReusable ? last!.previous : await preparePreRestoreData(command, target, exact);
-      last = { ...target, previous };
+      const links = target.connections.links.filter(({ nodeAddress }) => !without.includes(nodeAddress.name));
+      const space = await forecastDiskSpace(
+        links,
+        previous.kind === 'snapshot' ? previous.reviewed.data.copy.bytes : 0,
+      );
+      last = { ...target, previous, space };
       return last;
     },
     plan(observed) {

@@ -5,6 +5,8 @@ import { historyIdOf } from '@etcd-agent/protocol';
 import { Failure } from '../../../base/failure.js';
 import { describeUnreadBackups, findUnreadBackups } from '../../../cluster/agents/available-snapshots.js';
 import { type HostSurvey, surveyHosts } from '../../backup/salvage/survey-hosts.js';
+import { linksForNodes } from '../from-snapshot/observe.js';
+import { forecastDiskSpace } from '../from-snapshot/pipeline/working-copies.js';
 import type { RestoreFacts } from '../from-snapshot/plan/plan-restore.js';
 import { findFork } from './find-fork.js';
 import type { RecoveryContext } from './observe.js';
@@ -32,7 +34,9 @@ export interface RecoverySource {
   readonly plan: RecoveryReport;
   readonly preview: RecoveryPreview;
   readonly survey?: HostSurvey | undefined;
-  /** Reasons why data on the hosts is not used. */
+  /** A sentence on the disk space that will remain. */
+  readonly remaining?: string | undefined;
+  /** Reasons why data on the hosts is not used, and the consequences of a full disk. */
   readonly warnings: readonly string[];
   /** The nodes whose stored backups could not be read. */
   readonly unreadBackups?: readonly string[];
@@ -50,9 +54,15 @@ export async function chooseSource(
   const others = source.warnings.filter(
     (warning) => !unread.some(({ node, reason }) => warning === `${node}: ${reason}`),
   );
+  const { plan, preview } = source;
+  const space =
+    'takePart' in plan && 'original' in preview
+      ? await forecastDiskSpace(linksForNodes(context.connections, plan.takePart), preview.original.bytes)
+      : undefined;
   return {
     ...source,
-    warnings: [...describeUnreadBackups(unread), ...others],
+    remaining: space?.remaining,
+    warnings: [...describeUnreadBackups(unread), ...others, ...(space?.warnings ?? [])],
     unreadBackups: unread.map(({ node }) => node),
   };
 }
@@ -103,12 +113,20 @@ async function prepareSource(
 ): Promise<RecoverySource> {
   const found = { plan, survey, warnings: survey === undefined ? [] : surveyWarnings(survey) };
   if (!('takePart' in plan)) return { ...found, preview: { unreadable: 'the recovery was refused' } };
-  planRecoveryRestore(plan, facts);
+  planRecoveryRestore(plan, plan.kind === 'recover' ? withSurvivorSize(facts, plan) : facts);
   if (plan.kind === 'recover') return { ...found, preview: await previewSurvivor(context, plan) };
   const { salvaged, ...preview } = await prepareSalvage(context, plan, survey);
   const grade = salvage.gradeSalvage(salvaged.plan, salvaged.outcome);
   // The operator confirms the plan that worked, so a repeated salvage must not use another.
   return { ...found, plan: { ...plan, best: salvaged.plan, alternatives: [], grade }, preview };
+}
+
+/** Lets the check of the disk space ask for the whole recovery before anything is built. */
+function withSurvivorSize(facts: RestoreFacts, { chosen: { survivor } }: QuorumRecoveryPlan): RestoreFacts {
+  const { data } = survivor.report;
+  if (data.kind !== 'wal' || data.database.kind !== 'read') return facts;
+  const builder = { node: survivor.node, replaysLog: logCatchUpMethod(survivor) === 'replay' };
+  return { ...facts, snapshot: { ...facts.snapshot, bytes: data.database.bytes, builder } };
 }
 
 /** A failure must not hide the plan, from which the operator can choose another survivor. */

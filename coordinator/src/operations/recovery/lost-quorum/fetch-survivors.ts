@@ -1,5 +1,6 @@
 /** Copies the survivors' snapshots to `survivors/` in the state directory, after the recovered cluster serves. */
 
+import { ignoreErrors } from '@etcd-agent/platform';
 import type { StoredSnapshot } from '@etcd-agent/protocol';
 import { formatBytes } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
@@ -7,6 +8,7 @@ import { Failure } from '../../../base/failure.js';
 import { localDisk } from '../../../base/local-disk.js';
 import { withAgent } from '../../../cluster/agents/query-agents.js';
 import { fetchSnapshot } from '../../../cluster/link/fetch-file.js';
+import { withBusyRetry } from '../../../cluster/link/wait-while-busy.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { nodeAddressOf } from '../../../cluster/record/open-cluster.js';
 import { clearPendingSurvivors, readPendingSurvivors } from '../../../store/state/recovery-files.js';
@@ -66,13 +68,16 @@ async function download(
   signal: AbortSignal,
 ): Promise<void> {
   const { sha256, bytes, at } = snapshot;
+  const address = nodeAddressOf(cluster, node, 'recover --from');
   if (!(await localDisk.files.exists(file)))
-    await withAgent(cluster, nodeAddressOf(cluster, node, 'recover --from'), (link) =>
-      fetchSnapshot(link, sha256, file, { signal }),
-    );
+    await withAgent(cluster, address, (link) => fetchSnapshot(link, sha256, file, { signal }));
   const { revision } = await readSnapshotBackend(file);
   await tryUpdateSnapshotIndex(cluster.state, 'coordinator recover', (notes) => [
     ...notes.filter((note) => note.file !== file),
     { file, node, revision, keys: null, bytes, sha256, at, verified: null },
   ]);
+  // If this fails, `status` lists the copy, and `snapshot prune` deletes it.
+  await withAgent(cluster, address, (link) => withBusyRetry(link).call('snapshot.forget', { sha256 })).catch(
+    ignoreErrors(Failure),
+  );
 }

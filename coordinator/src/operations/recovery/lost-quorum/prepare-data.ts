@@ -69,7 +69,7 @@ export async function saveOnHost(
   return { link, snapshot };
 }
 
-/** A replayed log has other bytes each time, so a dry run's copies would only take the disk space that the recovery needs. */
+/** A dry run tests only the original. An older agent would keep it, and then lack the space for the recovery. */
 async function prepareHosted(
   context: RecoveryContext,
   saved: HostedSnapshot,

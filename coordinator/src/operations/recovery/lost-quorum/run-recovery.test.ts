@@ -1,6 +1,6 @@
+import { restoreReserveBytes } from '@etcd-agent/protocol';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { readPendingSurvivors, readRecoveryGrade } from '../../../store/state/recovery-files.js';
-import { restoreReserveBytes } from '../from-snapshot/plan/plan-restore.js';
 import { type FakeCluster, interruption, onEveryNode } from '../testing/fake-cluster.js';
 import type { FakeNode } from '../testing/fake-node.js';
 import { originalClusterId } from '../testing/test-state.js';
@@ -57,6 +57,17 @@ it.each([
   expect((await fake.record()).clusterId).toBe(originalClusterId);
 });
 
+it("has the hosts keep the restored snapshot and the survivor's before the operation is recorded", async () => {
+  const kept: unknown[] = [];
+  fake.nodes[0].handlers['work.keep'] = async ({ copies }: { copies: readonly { reason: string }[] }) => {
+    kept.push((await fake.record()).underWay, ...copies.map(({ reason }) => reason));
+    return {};
+  };
+  const { record } = await fake.run(recovery(fake));
+  expect(kept).toEqual([undefined, 'operation', 'survivor']);
+  expect(await fake.record()).toEqual(record);
+});
+
 describe('a salvage', () => {
   beforeEach(() => {
     fake.nodes[0].isRunning = false;
@@ -81,7 +92,7 @@ describe('a salvage', () => {
 });
 
 describe('the snapshot of another survivor', () => {
-  const neededBytes = restoreReserveBytes + 2 * 'etcd0 data'.length;
+  const neededBytes = 2 * (restoreReserveBytes + 'etcd0 data'.length);
   beforeEach(() => {
     fake.nodes[1].data = dataOf('etcd1 data');
     fake.nodes[1].damage = { kind: 'startsFail', reason: 'a hole in the WAL' };

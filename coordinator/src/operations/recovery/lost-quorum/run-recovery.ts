@@ -1,5 +1,6 @@
 /** Hands the data of a recovery to the restore pipeline. The plan is validated again just before any data is moved. */
 
+import { restoreReserveBytes } from '@etcd-agent/protocol';
 import { Failure } from '../../../base/failure.js';
 import { listAvailableSnapshots } from '../../../cluster/agents/available-snapshots.js';
 import { runOnAllAgents } from '../../../cluster/link/connect.js';
@@ -10,7 +11,7 @@ import type { AuditedSteps } from '../../runner/change.js';
 import { linksForNodes, withCurrentHosts } from '../from-snapshot/observe.js';
 import type { ClusterOperationResult } from '../from-snapshot/pipeline/run-operation.js';
 import { installData, isStillCurrent } from '../from-snapshot/pipeline/stages.js';
-import { type RestoreFacts, restoreReserveBytes } from '../from-snapshot/plan/plan-restore.js';
+import type { RestoreFacts } from '../from-snapshot/plan/plan-restore.js';
 import { formatReview } from '../from-snapshot/plan/review-findings.js';
 import { revisionHistoryAfterRestore } from '../from-snapshot/plan/revisions.js';
 import type { RecoverySource } from './choose-source.js';
@@ -50,7 +51,7 @@ export async function runRecovery(
     restore = await prepareRestore(context, confirmed, latest, audited);
     await recheck();
   }
-  const { reviewed, content, nodes, bumpRevision, revisions } = restore;
+  const { reviewed, content, nodes, bumpRevision, revisions, survivors } = restore;
   return installData(
     { cluster, connections, progress, cancellation, audited, timeoutMs: options.timeoutMs },
     {
@@ -62,6 +63,7 @@ export async function runRecovery(
       etcdVersion: context.etcd.text,
       revisions: revisionHistoryAfterRestore(revisions, content.revision, bumpRevision),
     },
+    survivors,
   );
 }
 
@@ -83,14 +85,17 @@ async function prepareRestore(
   const prepared = isCurrent ? preview : await audited.step(`save ${chosenNode(plan)}`, prepare);
   const { reviewed, content } = prepared;
   if (!isCurrent) for (const line of formatReview(reviewed.findings)) terminal.show(line);
-  await audited.step("record the survivors' snapshots", async () => {
+  const survivors = await audited.step("record the survivors' snapshots", async () => {
     await recordRecoveryGrade(cluster.state, audited.id, gradeRecovery(plan, context.source));
     const saved = await saveEverySurvivor(context, plan, prepared);
     if (saved.length > 0) await recordSurvivorSnapshots(cluster.state, audited.id, saved);
+    return saved.flatMap((each) =>
+      'snapshot' in each ? [{ node: each.node, sha256: each.snapshot.sha256 }] : [],
+    );
   });
   const facts = await withCurrentHosts(cluster, record, connections, context.facts);
   const snapshot = { ...facts.snapshot, bytes: reviewed.data.copy.bytes, content };
-  return { ...planRecoveryRestore(plan, { ...facts, snapshot }), reviewed, content };
+  return { ...planRecoveryRestore(plan, { ...facts, snapshot }), reviewed, content, survivors };
 }
 
 function hasSameLog(confirmed: RecoveryPlan, now: RecoveryPlan): boolean {
@@ -117,7 +122,7 @@ async function saveEverySurvivor(
         listAvailableSnapshots,
       );
       // The restored data needs as much space again.
-      if ((store?.freeBytes ?? 0) < 2 * chosen.original.bytes + restoreReserveBytes)
+      if ((store?.freeBytes ?? 0) < 2 * (chosen.original.bytes + restoreReserveBytes))
         saved.push({ node, problem: 'its host has too little disk space' });
       else saved.push({ node, snapshot: (await saveOnHost(context, survivor)).snapshot });
     } catch (error) {

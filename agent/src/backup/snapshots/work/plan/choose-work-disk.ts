@@ -26,15 +26,21 @@ export function chooseWorkDisk<Disk extends WorkDisk>(
   disks: readonly Disk[],
   request: WorkRequest,
 ): Disk | undefined {
-  const { bytes, extraBytes = 0, isRoutine } = request;
   const backupDisk = disks.find(({ kind }) => kind === 'backupDisk');
   // The operator may have set that disk aside to keep this load away from etcd.
-  if (isRoutine && backupDisk !== undefined) return backupDisk;
+  if (request.isRoutine && backupDisk !== undefined) return backupDisk;
   const ranked = disks.toSorted((a, b) => preference.indexOf(a.kind) - preference.indexOf(b.kind));
-  const ample = ranked.find(({ freeBytes, reserveBytes }) => freeBytes >= bytes + extraBytes + reserveBytes);
+  const ample = ranked.find((disk) => isAmple(disk, request));
   if (ample !== undefined) return ample;
   const spareBytes = (disk: Disk): number => disk.freeBytes - requiredBytes(disk, request);
   return ranked.filter((disk) => spareBytes(disk) >= 0).sort((a, b) => spareBytes(b) - spareBytes(a))[0];
+}
+
+export function isAmple(
+  { freeBytes, reserveBytes }: WorkDisk,
+  { bytes, extraBytes = 0 }: WorkRequest,
+): boolean {
+  return freeBytes >= bytes + extraBytes + reserveBytes;
 }
 
 export function describeShortage(disk: WorkDisk, request: WorkRequest): string {

@@ -1,7 +1,7 @@
 import { parseEtcdVersion } from '@etcd-agent/etcd';
+import { restoreReserveBytes } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
-import { restoreReserveBytes } from '../../../recovery/from-snapshot/plan/plan-restore.js';
 import type { ObservedNode } from '../../../recovery/lost-quorum/plan/inputs.js';
 import {
   reachableNode,

@@ -9,8 +9,9 @@
  * - All hosts have the same etcd minor version.
  * - The restore's own preconditions hold.
  */
+
 import { type EtcdVersion, minorOf, quorum } from '@etcd-agent/etcd';
-import { formatBytes } from '@etcd-agent/protocol';
+import { formatBytes, restoreReserveBytes } from '@etcd-agent/protocol';
 import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
 import { refuseApparentQuorumLoss } from '../../../../cluster/members/plan/tls-failure.js';
@@ -18,7 +19,7 @@ import type { AddressMove } from '../../../../store/topology/changes/address-mov
 import { isAddressChange } from '../../../../store/topology/changes/change-rules.js';
 import { formatDifference, type TopologyDifference } from '../../../../store/topology/changes/differences.js';
 import type { RestoreFacts } from '../../../recovery/from-snapshot/plan/plan-restore.js';
-import { requireRestorable, restoreReserveBytes } from '../../../recovery/from-snapshot/plan/plan-restore.js';
+import { requireRestorable } from '../../../recovery/from-snapshot/plan/plan-restore.js';
 import type { RecoveryInputs } from '../../../recovery/lost-quorum/plan/inputs.js';
 import { planQuorumRecovery } from '../../../recovery/lost-quorum/plan/plan-recover.js';
 

@@ -29,6 +29,7 @@ import type { ClusterOperationContext, ClusterOperationResult } from './run-oper
 import { OperationRun } from './run-operation.js';
 import { finishedOutage } from './stopped-operation.js';
 import { testCopies } from './test-copies.js';
+import { keepCopies } from './working-copies.js';
 
 export interface PreparedSnapshot {
   readonly reviewed: Reviewed<SnapshotData>;
@@ -76,18 +77,34 @@ export async function isStillCurrent(
   return (await linksWithSnapshot(reviewed.data.copy.sha256, links)).length === links.length;
 }
 
+/** @param survivors the snapshots that stay on their hosts until the coordinator has downloaded them */
 export async function installData(
   context: ClusterOperationContext,
   request: InstallRequest,
+  survivors: readonly { readonly node: string; readonly sha256: string }[] = [],
 ): Promise<ClusterOperationResult> {
   const { cluster, connections, audited } = context;
   const title =
     request.reviewed.data.kind === 'quarantines'
       ? 'revert to the previous cluster configuration'
       : 'record the new cluster configuration';
-  const record = await audited.step(title, () =>
-    recordOperationStart(cluster, audited.id, request, connections),
-  );
+  const { reviewed, nodes } = request;
+  const links = connections.links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
+  const record = await audited.step(title, async () => {
+    // Once the record exists, a resume needs these copies, even if this command is killed before it pauses the agents.
+    await keepCopies(links, audited.id, (node) => [
+      ...('copy' in reviewed.data
+        ? [{ sha256: reviewed.data.copy.sha256, reason: 'operation' as const }]
+        : []),
+      ...survivors.flatMap((each) =>
+        each.node === node ? [{ sha256: each.sha256, reason: 'survivor' as const }] : [],
+      ),
+    ]);
+    return recordOperationStart(cluster, audited.id, request, connections).catch(async (error: unknown) => {
+      await keepCopies(links, audited.id, () => []);
+      throw error;
+    });
+  });
   return runClusterOperation(context, record);
 }
 

@@ -109,7 +109,7 @@ describe('a restore', () => {
     ],
     ['data that cannot be moved', linked('etcd2', { moveBlocker: 'immutable' }), /immutable -> .*lsattr/s],
     ['an unreadable data directory', linked('etcd2', { data: { kind: 'unknown', why: 'EIO' } }), /EIO/],
-    ['too little disk space', linked('etcd2', { freeBytes: GiB }), /1\.00 GiB free .* needs 1\.13 GiB/],
+    ['too little disk space', linked('etcd2', { freeBytes: GiB }), /1\.00 GiB free .* needs 1\.22 GiB/],
     [
       'an agent that was never configured',
       linked('etcd2', { generation: 0 }),

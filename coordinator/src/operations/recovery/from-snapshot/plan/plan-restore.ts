@@ -16,6 +16,7 @@ import {
   nodeUnreachableAdvice,
   otherFileSystemAdvice,
 } from './advice.js';
+import { diskSpaceRefusals, type NodeSpace, type SnapshotSpace } from './disk-space.js';
 import {
   countChangesSinceSnapshot,
   type RevisionHistory,
@@ -38,6 +39,7 @@ export type RestoreNodeFacts = { readonly name: string } & (
       readonly fileSystem: 'same' | 'other' | 'neverSeen';
       readonly moveBlocker?: string | undefined;
       readonly freeBytes: number;
+      readonly work?: NodeSpace['work'];
       /** The revision reported by etcd, or undefined if etcd does not respond. */
       readonly revision: string | undefined;
     }
@@ -51,8 +53,7 @@ export interface RestoreFacts {
   readonly leaveOut: ExcludeNodeOption;
   /** Nodes that the operator has removed from the cluster. */
   readonly removed: readonly string[];
-  readonly snapshot: {
-    readonly bytes: number;
+  readonly snapshot: SnapshotSpace & {
     readonly seal: 'right' | 'none';
     readonly isKubernetes: boolean;
     /** The result of the test restore, or undefined if it has not run yet. */
@@ -109,10 +110,9 @@ export interface RestorePlan {
   readonly losses: readonly string[];
   readonly warnings: readonly string[];
   readonly steps: readonly string[];
+  /** A sentence on the disk space that will remain. */
+  readonly remaining?: string | undefined;
 }
-
-/** Headroom for the data directory, its first WAL segment and other files on the same disk. */
-export const restoreReserveBytes = 128 * 1024 ** 2;
 
 export function planRestore(
   facts: RestoreFacts,
@@ -220,11 +220,7 @@ function refusalsOf(
       ...otherFileSystemAdvice(blockingNode),
     });
   reasons.push(...immovableDataRefusals(node));
-  if (node.freeBytes < snapshot.bytes + restoreReserveBytes)
-    reasons.push({
-      what: `${name} has ${formatBytes(node.freeBytes)} free on the file system that contains ${node.dataDir}, but the restore needs ${formatBytes(snapshot.bytes + restoreReserveBytes)} in addition to the existing data`,
-      next: `free up disk space on ${blockingNode.node}; a restore keeps the existing data on disk alongside the restored copy`,
-    });
+  reasons.push(...diskSpaceRefusals(node, snapshot));
   return reasons;
 }
 

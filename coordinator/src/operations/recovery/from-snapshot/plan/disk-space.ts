@@ -1,0 +1,83 @@
+/** Decides whether a host has the disk space for a restore, and describes what remains afterward. */
+import { etcdReserveBytes, formatBytes, restoreReserveBytes } from '@etcd-agent/protocol';
+
+export interface NodeSpace {
+  readonly name: string;
+  readonly dataDir: string;
+  readonly freeBytes: number;
+  /** Undefined for an older agent. */
+  readonly work?: { readonly otherDiskBytes: number; readonly memberCopyBytes: number } | undefined;
+}
+
+export interface SnapshotSpace {
+  readonly bytes: number;
+  /** Set once the snapshot has been sent and tested. */
+  readonly content: unknown;
+  /** The node that has the snapshot before it is sent. */
+  readonly holder?: string | undefined;
+  /** The node whose data will become the snapshot, and whether its log must be replayed for that. */
+  readonly builder?: { readonly node: string; readonly replaysLog: boolean } | undefined;
+}
+
+export interface SpaceForecast {
+  readonly node: string;
+  readonly remainingBytes: number;
+  readonly displaced: readonly { readonly kind: string; readonly path: string }[];
+}
+
+/** Other programs keep writing while the operator frees up space. */
+const marginBytes = 32 * 1024 ** 2;
+
+/** Refuses only below the least that could work, but asks for the most that the command may need, so that it asks once. */
+export function diskSpaceRefusals(
+  { name, dataDir, freeBytes, work }: NodeSpace,
+  { bytes, content, holder, builder }: SnapshotSpace,
+): { what: string; next: string }[] {
+  const restoredBytes = bytes + restoreReserveBytes;
+  const hasOtherDisk = (neededBytes: number) => work === undefined || work.otherDiskBytes >= neededBytes;
+  const copyBytes = content !== undefined || hasOtherDisk(bytes + restoredBytes) ? 0 : bytes;
+  const isBuilder = builder?.node === name && content === undefined;
+  const replayBytes = isBuilder && builder.replaysLog ? (work?.memberCopyBytes ?? 0) : 0;
+  const buildBytes = hasOtherDisk(replayBytes) ? 0 : replayBytes;
+  const leastBytes = Math.max(restoredBytes + (holder === name ? 0 : copyBytes), buildBytes);
+  if (freeBytes >= leastBytes) return [];
+  // The host that has or builds the snapshot may also need an edited copy.
+  const mostBytes = Math.max(restoredBytes + (isBuilder ? 2 : 1) * copyBytes, buildBytes) + marginBytes;
+  return [
+    {
+      what: `${name} has ${formatBytes(freeBytes)} free on the file system that contains ${dataDir}, but the restore needs ${formatBytes(mostBytes)} in addition to the existing data`,
+      next: `free up disk space on ${name}: at least ${formatBytes(mostBytes - freeBytes)}; a restore keeps the existing data on disk alongside the restored copy`,
+    },
+  ];
+}
+
+export interface SpaceOutlook {
+  /** The free space that each node will have. */
+  readonly remaining: string | undefined;
+  readonly warnings: readonly string[];
+}
+
+export function describeForecasts(forecasts: readonly SpaceForecast[], dbSizeBytes: number): SpaceOutlook {
+  const reserveBytes = etcdReserveBytes(dbSizeBytes);
+  const sizes = (some: readonly SpaceForecast[]) =>
+    some.map(({ node, remainingBytes }) => `${formatBytes(remainingBytes)} on ${node}`).join(', ');
+  const short = forecasts.filter(({ remainingBytes }) => remainingBytes < reserveBytes);
+  const displaced = forecasts.flatMap(({ node, displaced: items }) => {
+    const names = items.map(({ kind, path }) =>
+      kind === 'log' ? 'archived log' : path.slice(path.lastIndexOf('/') + 1),
+    );
+    if (names.length === 0) return [];
+    return `to make space, the agent on ${node} will then delete: ${[...new Set(names)].join(', ')}`;
+  });
+  return {
+    remaining: forecasts.length === 0 ? undefined : `free disk space afterward: ${sizes(forecasts)}`,
+    warnings: [
+      ...(short.length === 0
+        ? []
+        : [
+            `only ${sizes(short)} will remain free, but etcd needs ${formatBytes(reserveBytes)}, and stops if the disk fills up; free up disk space there first`,
+          ]),
+      ...displaced,
+    ],
+  };
+}
