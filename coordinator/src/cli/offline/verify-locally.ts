@@ -18,7 +18,6 @@ import {
 import { statIfExists } from '../../operations/backup/snapshots/stat-if-exists.js';
 import { scratchLauncher } from '../../operations/install-etcd/local-launcher.js';
 import { findLocalEtcd } from './local-etcd.js';
-import { refusePackedFile } from './packed-file.js';
 import { withScratchDirectory } from './scratch-directory.js';
 
 type CheckedFile = SnapshotFile & { readonly warnings: readonly string[] };
@@ -39,7 +38,6 @@ export async function verifyLocally(
 ): Promise<LocalVerification> {
   if ((await statIfExists(path)) === undefined)
     throw new Failure({ exit: 'usage', what: `no such file: ${path}` });
-  await refusePackedFile(path);
   const file = await progress.phase('Check the file', () => checkFile(path));
   let restoreTool: RestoreTool;
   try {

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
-import { refusePackedFile } from '../packed-file.js';
+import { refusePackedFile } from '../../../operations/backup/snapshots/packed-file.js';
 import { findInputDirectories, whileUnused } from './input-directories.js';
 import { publishOutput, resolveOutput } from './output-file.js';
 

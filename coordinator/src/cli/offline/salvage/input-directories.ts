@@ -7,8 +7,8 @@ import { isWalSegment } from '@etcd-agent/etcd';
 import { linuxFiles, missingAsUndefined } from '@etcd-agent/platform';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import { Failure } from '../../../base/failure.js';
+import { refusePackedFile } from '../../../operations/backup/snapshots/packed-file.js';
 import { statIfExists } from '../../../operations/backup/snapshots/stat-if-exists.js';
-import { refusePackedFile } from '../packed-file.js';
 
 /** All paths of directories are free of symlinks. */
 export interface InputDirectory {

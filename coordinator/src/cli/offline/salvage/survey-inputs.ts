@@ -15,8 +15,8 @@ import {
 import { ignoreErrors, linuxFiles, readChunks, withFileReader } from '@etcd-agent/platform';
 import { Failure } from '../../../base/failure.js';
 import type { PhaseReporter } from '../../../base/progress.js';
+import { refusePackedFile } from '../../../operations/backup/snapshots/packed-file.js';
 import { checkSnapshotFile, optimizeScansOf } from '../../../operations/backup/snapshots/snapshot-file.js';
-import { refusePackedFile } from '../packed-file.js';
 import { copyReadablePages, ifBadSector, skippingBadSectors } from './bad-sectors.js';
 import { withOutvoted } from './compare-members.js';
 import type { InputDirectory } from './input-directories.js';

@@ -1,7 +1,11 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { localDisk } from '../../../base/local-disk.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import { checkSnapshotFile } from './snapshot-file.js';
+import { temporaryDirectory } from '../../recovery/testing/test-state.js';
+import { checkSnapshotFile, readSnapshotBackend } from './snapshot-file.js';
 import { resolveSnapshotDestination } from './take-snapshot.js';
 
 it('a directory is not reported as a missing file', async () => {
@@ -13,6 +17,27 @@ it('a directory is not reported as a missing file', async () => {
     },
   });
 });
+
+it.each([
+  ['the check', checkSnapshotFile],
+  ['a direct read', readSnapshotBackend],
+])(
+  '%s of a compressed archive prints the commands that unpack it, and does not call it corrupt',
+  async (_, read) => {
+    const cwd = temporaryDirectory();
+    writeFileSync(join(cwd, 'a.db'), 'snapshot');
+    execFileSync('tar', ['-czf', 'a backup', 'a.db'], { cwd });
+    for (const [file, format] of [
+      ['a backup', 'compressed with gzip'],
+      ['unpacked.db', 'a tar archive'],
+    ] as const) {
+      const { parts } = await read(join(cwd, file)).catch((error) => error);
+      expect(parts).toMatchObject({ exit: 'usage', what: `${join(cwd, file)} is ${format}` });
+      execFileSync('sh', ['-c', parts.next], { cwd });
+    }
+    expect(readFileSync(join(cwd, 'extracted.db'), 'utf8')).toBe('snapshot');
+  },
+);
 
 function failStat(code: string): void {
   const stat = vi.spyOn(localDisk, 'stat').mockRejectedValue(Object.assign(new Error(code), { code }));

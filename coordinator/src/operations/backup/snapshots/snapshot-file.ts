@@ -24,6 +24,7 @@ import { Failure } from '../../../base/failure.js';
 import { localDisk } from '../../../base/local-disk.js';
 import { system } from '../../../base/system.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
+import { refusePackedFile } from './packed-file.js';
 import { statIfExists } from './stat-if-exists.js';
 
 /** The longest time that reads keep the event loop from serving connections and signals. */
@@ -45,7 +46,7 @@ export interface SnapshotFile {
 
 export class DamagedSnapshotFailure extends Failure {}
 
-/** Throws Failure if the file is corrupt or is not a snapshot. */
+/** Throws Failure if the file is corrupt, packed or not a snapshot. */
 export async function checkSnapshotFile(file: string): Promise<SnapshotFile> {
   const path = resolve(file);
   const status = await statIfExists(path);
@@ -66,6 +67,7 @@ export async function checkSnapshotFile(file: string): Promise<SnapshotFile> {
       exit: 'usage',
       what: `${path} is too large to be a snapshot (${status.size} bytes)`,
     });
+  await refusePackedFile(path);
   optimizeScansOf(status.size);
   const digest = new SnapshotDigest();
   await localDisk.readChunks(path, (chunk) => digest.update(chunk));
@@ -106,8 +108,9 @@ export async function readSnapshot<T>(path: string, read: (readAt: ReadAt) => Pr
       return buffer.subarray(0, localDisk.readSync(handle.fd, buffer, 0, length, offset));
     });
   } catch (error) {
-    if (error instanceof BoltError) throw damaged(path, error.message);
-    throw error;
+    if (!(error instanceof BoltError)) throw error;
+    await refusePackedFile(path);
+    throw damaged(path, error.message);
   } finally {
     await handle.close();
   }

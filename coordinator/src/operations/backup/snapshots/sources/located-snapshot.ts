@@ -11,6 +11,7 @@ import { localDisk } from '../../../../base/local-disk.js';
 import { throttleByPercent } from '../../../../base/progress.js';
 import type { NodeLink } from '../../../../cluster/link/dial-node.js';
 import { reportChecksumMismatch } from '../../../../cluster/link/fetch-file.js';
+import { PackedFileFailure } from '../packed-file.js';
 import type { Defect } from '../snapshot-defects.js';
 import type { BucketSnapshots } from './bucket-snapshots.js';
 
@@ -165,5 +166,6 @@ async function copy(
 function withPathReplaced(failure: Failure, path: string, name: string): Failure {
   const { what } = failure.parts;
   if (!what.includes(path)) return failure;
-  return new Failure({ ...failure.parts, what: what.replaceAll(path, () => name) }, { cause: failure });
+  const Class = failure instanceof PackedFileFailure ? PackedFileFailure : Failure;
+  return new Class({ ...failure.parts, what: what.replaceAll(path, () => name) }, { cause: failure });
 }

@@ -4,12 +4,14 @@ import { resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { formatBytes } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { shellQuote } from '../../../../base/advice/shell-quote.js';
 import { pinRerunArgument } from '../../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../../base/context.js';
 import { Failure } from '../../../../base/failure.js';
 import { localDisk } from '../../../../base/local-disk.js';
 import type { Cluster } from '../../../../cluster/record/open-cluster.js';
 import { revokeVerification } from '../../../../store/state/saved-snapshots.js';
+import { PackedFileFailure } from '../packed-file.js';
 import { DamagedSnapshotFailure } from '../snapshot-file.js';
 import { withAgentSnapshots } from './agent-snapshots.js';
 import { readDecryptionKeys } from './decryption-keys.js';
@@ -51,13 +53,21 @@ export async function withSnapshotArgument<T>(
     return useLocated(await locateSnapshotInBucket(context, cluster, request, parsed.name));
   const path = resolve(argument);
   const encrypted = await locateEncryptedFile(path, request.recoveryFile);
-  if (encrypted !== undefined) return useLocated(encrypted);
+  if (encrypted !== undefined)
+    return useLocated(encrypted).catch((error) => explainPackedPlaintext(error, path));
   try {
     return await use({ name: path, sha256: undefined, withFile: (read) => read(path) });
   } catch (error) {
     if (error instanceof DamagedSnapshotFailure) await revokeVerification(cluster.state, path);
     throw error;
   }
+}
+
+/** The usual advice would name the temporary plaintext. */
+function explainPackedPlaintext(error: unknown, path: string): never {
+  if (!(error instanceof PackedFileFailure)) throw error;
+  const next = `(umask 077; set -C; age -d -i KEY_FILE ${shellQuote(path)} > decrypted)   # then unpack that file`;
+  throw new Failure({ ...error.parts, what: `the plaintext of ${error.parts.what}`, next }, { cause: error });
 }
 
 /** A directory does not hide the snapshot with its name. */
