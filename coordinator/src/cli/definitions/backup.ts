@@ -87,7 +87,10 @@ export const backupCommands = {
       ),
       etcd: requiresFlag(
         'data-dir',
-        stringOption('--etcd <path>', 'the etcd binary; by default, ETCD_BIN or etcd on the PATH'),
+        stringOption(
+          '--etcd <path>',
+          "the etcd binary; by default, ETCD_BIN, etcd on the PATH or the cluster's own",
+        ),
       ),
     },
     details: `

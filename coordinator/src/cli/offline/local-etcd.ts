@@ -21,19 +21,25 @@ import {
 } from '@etcd-agent/platform';
 import { rerunCommandWithOption } from '../../base/advice/suggested-commands.js';
 import { findOnPath, findUnpackedBinary, isExecutable } from '../../base/advice/user-shell.js';
+import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
+import { readCluster } from '../../cluster/record/open-cluster.js';
 import { localLauncher } from '../../operations/install-etcd/local-launcher.js';
+import { MissingStateFailure, StateDir } from '../../store/state/state-dir.js';
 import { findEtcdBinary } from '../playground/etcd-binary.js';
+import { type ArchiveTools, findArchiveTools } from './archive-tools.js';
 
 const versionMsMax = 30_000;
 
 /**
  * Returns an etcd of the data's minor version. `--etcd` may also name the next one, as during an upgrade. Throws a Failure
  * that names the release to get.
+ * @param context its state directory is read only if no other binary fits
  */
 export async function findLocalEtcd(
   flag: string | undefined,
   clusterVersion: string | undefined,
+  context?: Pick<CommandContext, 'stateDir'>,
 ): Promise<RestoreTool> {
   const data = parseEtcdVersion(clusterVersion ?? '');
   const fits = (version: EtcdVersion): boolean => {
@@ -47,6 +53,15 @@ export async function findLocalEtcd(
     if (typeof found !== 'string') return found;
     where.push(found);
   }
+  if (context !== undefined && !flag && !process.env.ETCD_BIN) {
+    const tools = await findStoredTools(context);
+    if (tools.kind === 'unusable') where.push(tools.why);
+    if (tools.kind === 'found') {
+      const found = await inspectEtcd(realpathSync(join(tools.directory, 'etcd')), fits);
+      if (typeof found !== 'string') return found;
+      where.push(found);
+    }
+  }
   const release =
     data === undefined ? 'the release that the cluster ran' : `the newest v${minorOf(data)} release`;
   throw new Failure({
@@ -55,6 +70,17 @@ export async function findLocalEtcd(
     where,
     next: `unpack ${release} from https://github.com/etcd-io/etcd/releases into DIR, then run:\n${rerunCommandWithOption('--etcd', 'DIR/etcd')}`,
   });
+}
+
+/** The offline commands must also work with a missing or damaged state directory. */
+async function findStoredTools(context: Pick<CommandContext, 'stateDir'>): Promise<ArchiveTools> {
+  try {
+    const { state, topology } = await readCluster(await StateDir.openWithoutLock(context.stateDir));
+    return await findArchiveTools(state, topology.etcd.install, []);
+  } catch (error) {
+    if (error instanceof MissingStateFailure) return { kind: 'noArchive' };
+    return { kind: 'unusable', why: `cannot read the state directory: ${(error as Error).message}` };
+  }
 }
 
 function candidates(flag: string | undefined): Iterable<string> {

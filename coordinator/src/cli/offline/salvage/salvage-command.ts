@@ -1,4 +1,4 @@
-/** `coordinator snapshot save --data-dir`: builds a snapshot from the files of any stopped etcd. It uses no state directory. */
+/** `coordinator snapshot save --data-dir`: builds a snapshot from the files of any stopped etcd. It needs no state directory. */
 
 import { dirname, join } from 'node:path';
 import type { RestoreTool } from '@etcd-agent/agent';
@@ -18,9 +18,10 @@ import { surveyInputs } from './survey-inputs.js';
 import { tryPlans } from './try-plans.js';
 
 export async function salvageHandler(
-  { progress, terminal }: CommandContext,
+  context: CommandContext,
   flags: CliOptions<'snapshot save'>,
 ): Promise<CommandView> {
+  const { progress, terminal } = context;
   const inputs = await findInputDirectories(flags.dataDirs);
   const file = await resolveOutput(flags.file, inputs);
   return withScratchDirectory(dirname(file), async (scratch) => {
@@ -29,7 +30,7 @@ export async function salvageHandler(
         surveyInputs(inputs, flags.base, scratch.directory, report),
       );
       const sources = sourcesOf(findings);
-      const program = await findReplayProgram(flags.etcd, dataVersion(findings));
+      const program = await findReplayProgram(context, flags.etcd, dataVersion(findings));
       const request = {
         entries: program === undefined ? 'none' : 'all',
         untilRevision: flags.until,
@@ -60,10 +61,11 @@ export async function salvageHandler(
 
 /** Returns undefined for a version that cannot replay. Copying its database requires no etcd. */
 async function findReplayProgram(
+  context: CommandContext,
   flag: string | undefined,
   version: EtcdVersion | undefined,
 ): Promise<RestoreTool | undefined> {
   if (flag === undefined && version !== undefined && replayBlocker(version) !== undefined) return undefined;
-  const program = await findLocalEtcd(flag, version?.text);
+  const program = await findLocalEtcd(flag, version?.text, context);
   return replayBlocker(program.etcd.version) === undefined ? program : undefined;
 }
