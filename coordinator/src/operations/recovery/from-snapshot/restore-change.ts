@@ -59,7 +59,7 @@ export interface RestoreObservation {
   readonly facts: RestoreFacts;
   readonly auth: { readonly before: KnownAuthSettings | undefined; readonly snapshot: AuthSettings };
   readonly tested: PreparedSnapshot &
-    Pick<RestorePlan, 'losses' | 'warnings'> & { readonly space: SpaceOutlook };
+    Awaited<ReturnType<typeof observeSnapshotOrigin>> & { readonly space: SpaceOutlook };
 }
 
 const refused = 'cannot start the restore';
@@ -103,6 +103,7 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
         switchesTo: etcd.change?.to.version,
         quotaBytes: effectiveQuota(cluster.topology.etcd),
         snapshot: snapshotFacts(snapshot, this.tested),
+        isSnapshotForeign: this.tested?.isForeign === true,
       };
     };
     if (this.tested === undefined || !(await isStillCurrent(cluster, this.tested, links))) {

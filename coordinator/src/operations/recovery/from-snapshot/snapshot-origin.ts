@@ -33,7 +33,7 @@ export async function observeSnapshotOrigin(
   { revisions }: ClusterRecord,
   { backend, isScheduled }: OpenSnapshot,
   { reviewed, content }: PreparedSnapshot,
-): Promise<Pick<RestorePlan, 'losses' | 'warnings'>> {
+): Promise<Pick<RestorePlan, 'losses' | 'warnings'> & { readonly isForeign?: true }> {
   // An agent's own snapshot or replay can conflict with the cluster only if a restore has reused revisions.
   const isOwn = isScheduled || backend.members.some(({ name }) => name === replayMemberName);
   const isKnown = isOwn && revisions?.repeated !== true;
@@ -60,7 +60,7 @@ export async function observeSnapshotOrigin(
     same === undefined
       ? 'no member address in the snapshot matches these nodes: the snapshot is from another cluster, or predates an address change'
       : `${same.node} had different keys at revision ${content.revision}: the snapshot is from another cluster, or this cluster's history has diverged from it`;
-  return { losses: [], warnings: [warning] };
+  return { losses: [], warnings: [warning], isForeign: true };
 }
 
 /**

@@ -57,6 +57,13 @@ describe('a restore', () => {
     ]);
   });
 
+  it("does not compare the revision of another cluster's snapshot", () => {
+    const { losses } = restores(replaced(linked('etcd2', { revision: '5' }), { isSnapshotForeign: true }));
+    expect(losses.slice(1)).toEqual(
+      Array(3).fill(expect.stringContaining('all of its data will be replaced')),
+    );
+  });
+
   it('suggests the recover command instead if a majority still has data but too few members respond', () => {
     const down = linked('etcd1', { revision: undefined });
     const warns = (...nodes: RestoreNodeFacts[]) => restores(facts({ nodes })).warnings.join();

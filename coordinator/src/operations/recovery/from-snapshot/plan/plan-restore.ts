@@ -59,6 +59,8 @@ export interface RestoreFacts {
     /** The result of the test restore, or undefined if it has not run yet. */
     readonly content: { readonly revision: string; readonly keys: number } | undefined;
   };
+  /** Whether the snapshot appears to be from another cluster or history, whose revisions are not comparable. */
+  readonly isSnapshotForeign?: boolean;
   /** If true, accept a raw copy of the database file even though it has no checksum. */
   readonly allowNoChecksum: boolean;
   /**
@@ -255,7 +257,7 @@ function refusalsOfAll(desired: readonly RestoreNodeFacts[], facts: RestoreFacts
  * Describes the data that the restore will discard, based on each member's current revision. This cannot be determined
  * for unresponsive members.
  */
-function lossesOf({ nodes, snapshot, revisions, isOnNewHosts }: RestoreFacts): string[] {
+function lossesOf({ nodes, snapshot, revisions, isOnNewHosts, isSnapshotForeign }: RestoreFacts): string[] {
   const { content } = snapshot;
   if (content === undefined) return [];
   const reported = nodes.flatMap((node) =>
@@ -265,6 +267,12 @@ function lossesOf({ nodes, snapshot, revisions, isOnNewHosts }: RestoreFacts): s
   );
   const lines = [`the snapshot has ${content.keys} keys at revision ${content.revision}`];
   for (const { name, revision } of reported) {
+    if (isSnapshotForeign) {
+      lines.push(
+        `${name} is at revision ${revision}: all of its data will be replaced, whatever the snapshot's revision`,
+      );
+      continue;
+    }
     const behind = countChangesSinceSnapshot(String(revision), content.revision, revisions);
     lines.push(
       behind > 0n
