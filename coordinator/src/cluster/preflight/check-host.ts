@@ -1,6 +1,6 @@
 /** Pure functions that evaluate the preflight checks for the host's clock, disk, memory and snapshot prerequisites. */
-import { dataDiskBytesMin } from '@etcd-agent/etcd';
-import { formatBytes } from '@etcd-agent/protocol';
+import { dataDiskBytesMin, effectiveQuota } from '@etcd-agent/etcd';
+import { etcdReserveBytes, formatBytes } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import type { Remedy } from '../../base/failure.js';
 import { type PreflightFinding, type PreflightReport, preflightFinding } from './findings.js';
@@ -8,8 +8,8 @@ import { type PreflightFinding, type PreflightReport, preflightFinding } from '.
 /** Clock skew thresholds. etcd itself warns at one second, and a much larger skew disrupts certificates and leases. */
 const clockWarnMs = 1_000;
 const clockFailMs = 5_000;
-/** The recommended free disk space: enough for two copies of a database that has reached etcd's default 2 GiB quota. */
-const freeWarnBytes = 4 * 1024 ** 3;
+/** This much free space causes no warning here. The `disk-budget` check covers larger quotas, and counts existing data. */
+const freeWarnBytesMax = 4 * 1024 ** 3;
 /** Warn if the median fsync latency exceeds this value. etcd recommends a p99 below 10 ms for WAL writes. */
 export const fsyncWarnMs = 10;
 /**
@@ -36,7 +36,11 @@ export function checkClockSkew({
   );
 }
 
-export function checkDisk({ nodeAddress, facts: { disk: found } }: PreflightReport): PreflightFinding[] {
+export function checkDisk({
+  nodeAddress,
+  quotaBackendBytes,
+  facts: { disk: found },
+}: PreflightReport): PreflightFinding[] {
   if (found.kind === 'failed')
     return [
       preflightFinding(
@@ -47,6 +51,9 @@ export function checkDisk({ nodeAddress, facts: { disk: found } }: PreflightRepo
         found.next === undefined ? diskTooFullAdvice(nodeAddress) : found,
       ),
     ];
+  const quotaBytes = effectiveQuota({ quotaBackendBytes });
+  const neededBytes = quotaBytes + etcdReserveBytes(quotaBytes);
+  const freeWarnBytes = Math.min(neededBytes, freeWarnBytesMax);
   const free = `${formatBytes(found.freeBytes)} free`;
   const freeFinding =
     found.freeBytes < dataDiskBytesMin
@@ -58,7 +65,7 @@ export function checkDisk({ nodeAddress, facts: { disk: found } }: PreflightRepo
           diskTooFullAdvice(nodeAddress),
         )
       : preflightFinding(nodeAddress, 'disk-free', found.freeBytes < freeWarnBytes ? 'warn' : 'ok', free, {
-          next: `use a larger file system for ${nodeAddress.dataDir}: a full database plus one copy needs ${formatBytes(freeWarnBytes)}`,
+          next: `use a larger file system for ${nodeAddress.dataDir}: a full database, one copy and the WAL need ${formatBytes(neededBytes)}`,
         });
   const slow = found.fsyncMsMedian > fsyncWarnMs;
   const latency = `fsync ${found.fsyncMsMedian.toFixed(1)} ms median, ${found.fsyncMsMax.toFixed(1)} ms worst`;

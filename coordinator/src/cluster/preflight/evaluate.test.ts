@@ -61,6 +61,12 @@ function problemsWith(
   return evaluatePreflight(reports, expected).filter(({ result }) => result !== 'ok');
 }
 
+it('the free disk space that a host needs follows the quota', () => {
+  const disk = { ...goodReport(1).facts.disk, freeBytes: 800 * 1024 ** 2 };
+  expect(problemsWith({ facts: { disk } })).toMatchObject([{ check: 'disk-free', result: 'warn' }]);
+  expect(problemsWith({ facts: { disk }, quotaBackendBytes: 128 * 1024 ** 2 })).toEqual([]);
+});
+
 const found = (version: string) => ({
   facts: { etcd: { kind: 'found', path: '/usr/bin/etcd', version } as const },
 });

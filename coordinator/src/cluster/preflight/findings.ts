@@ -59,6 +59,8 @@ export interface PreflightReport {
   readonly nodeAddress: NodeAddress;
   readonly facts: PreflightFacts;
   readonly probes: readonly ProbeResult[];
+  /** From the topology. */
+  readonly quotaBackendBytes?: number | undefined;
   /** Set if any node uses a DNS name as its address. `report` is undefined if the agent is too old to resolve names. */
   readonly dns?: { readonly report: DnsReport | undefined } | undefined;
   readonly clock: { readonly offsetMs: number; readonly uncertainMs: number };

@@ -30,7 +30,7 @@ export async function runPreflight(
   links: readonly NodeLink[],
   {
     snapshots: settings,
-    etcd: { options, install },
+    etcd: { options, install, quotaBackendBytes },
     pkiSettings,
   }: Pick<Topology, 'snapshots' | 'etcd' | 'pkiSettings'>,
 ): Promise<PreflightReport[]> {
@@ -76,6 +76,7 @@ export async function runPreflight(
       nodeAddress: link.nodeAddress,
       facts: facts[index]!,
       probes: probes[index]!.results,
+      quotaBackendBytes,
       dns: lookups[index],
       clock: link.clock,
       security: security[index],
