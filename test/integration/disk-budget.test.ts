@@ -90,4 +90,34 @@ describe.runIf(needs('root'))('the snapshot schedule', () => {
     expect(await waitFor('a test replay', replay, waitMs)).toContain('reached revision');
     expect(verified()).toHaveLength(2);
   });
+
+  test('status reports at once that no snapshot fits, also after keep is lowered', async () => {
+    cluster.writeTopology(
+      readFileSync(cluster.topologyFile, 'utf8').replace('minFreeBytes: 0', 'minFreeBytes: 1GiB, keep: 2'),
+    );
+    await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes']);
+    const reported = async () => {
+      const outcome = await cluster.coordinator(['status']);
+      return outcome.stdout.includes('no disk space for the next snapshot') ? outcome : undefined;
+    };
+    const { code, stdout } = await waitFor('the shortage', reported, waitMs);
+    expect(code).toBe(3);
+    expect(stdout).toMatch(/etcd0 needs .* more in .*lower snapshots.minFreeBytes/s);
+  });
+
+  test('the list and latest name a snapshot whose metadata is damaged', async () => {
+    const [older, newer] = verified();
+    writeFileSync(join(dir, newer.name.replace(/db$/, 'json')), '{');
+    expect((await cluster.coordinator(['snapshot', 'list'])).stderr).toContain(`${newer.name} is not listed`);
+    const { stderr } = await cluster.coordinator([
+      'data',
+      'restore',
+      '/app/',
+      '--from',
+      'latest',
+      '--dry-run',
+    ]);
+    expect(stderr).toContain(`latest is etcd0:${older.name}`);
+    expect(stderr).toContain(`latest skips the newer etcd0:${newer.name}`);
+  });
 });

@@ -47,6 +47,7 @@ describe("the agent's RPC methods", () => {
       'install.package': 'coordinator',
       'snapshot.list': 'coordinator',
       'snapshot.defects': 'coordinator',
+      'snapshot.withoutMetadata': 'coordinator',
       'snapshot.check': 'coordinator',
       'snapshot.zeroed': 'coordinator',
       'snapshot.available': 'coordinator',

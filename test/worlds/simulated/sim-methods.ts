@@ -61,6 +61,7 @@ const snapshotMethods: Models = {
       query,
     ),
   'snapshot.check': async () => ({ defect: null }),
+  'snapshot.withoutMetadata': async () => ({ names: [] }),
   'snapshot.defects': async () => ({ defects: {} }),
   'snapshot.progress': async () => ({ task: null, writtenBytes: 0 }),
   'outages.expect': async () => ({}),

@@ -29,6 +29,16 @@ test('preparing the store creates private directories, and deletes nothing', asy
   expect(node.listFiles()).toEqual(before);
 });
 
+test("a snapshot with damaged or missing metadata is reported, unless it is another cluster's", async () => {
+  const names = ['a', 'b', 'c'].map((name) => `${name}.snapshot.db`);
+  for (const name of names) await store.add(incoming(snapshotBytes()), { ...about, name });
+  writeFileSync(join(store.directory, 'a.snapshot.json'), '{"name');
+  rmSync(join(store.directory, 'b.snapshot.json'));
+  expect(await store.listWithoutMetadata()).toEqual(names.slice(0, 2));
+  vi.spyOn(store.layout, 'ownershipOf').mockResolvedValue({ kind: 'foreign' });
+  expect(await store.listWithoutMetadata()).toEqual([]);
+});
+
 describe('adding a snapshot', () => {
   test.each([
     ['another SHA-256', snapshotBytes(1), sha256Of(snapshotBytes(2)), undefined],

@@ -11,7 +11,7 @@
  *       trial/              a test restore or a replay in progress
  *
  * A directory that the topology names has a different layout; see layout/shared-layout.ts.
- * Files without metadata were not created by the agent, so they are ignored and never deleted.
+ * A file without valid metadata may not be the agent's, so it is never used or deleted.
  */
 import { join } from 'node:path';
 import type { SnapshotDigestResult } from '@etcd-agent/etcd';
@@ -111,6 +111,21 @@ export class SnapshotStore {
         return [{ snapshot: isBackup ? snapshot : { ...snapshot, verified: null }, mark, ownership }];
       });
     return (await Promise.all(reads)).flat().sort((a, b) => (a.snapshot.at < b.snapshot.at ? -1 : 1));
+  }
+
+  /** Returns the names of the snapshots that the other lists omit because their metadata is damaged or missing. */
+  async listWithoutMetadata(): Promise<string[]> {
+    const { files, directory } = this;
+    if (!(await files.exists(directory))) return [];
+    const found: string[] = [];
+    for (const name of await files.list(directory)) {
+      if (!snapshotNameSchema.safeParse(name).success) continue;
+      if ((await this.ownershipOf({ name })).kind === 'foreign') continue;
+      if ((await this.metadataFile(name).read())?.name === name) continue;
+      // The snapshot may have been pruned meanwhile.
+      if (await files.exists(this.pathOf({ name }))) found.push(name);
+    }
+    return found.sort().slice(-storedSnapshotsMax);
   }
 
   /** Returns the paths that are kept because their owner is uncertain. */

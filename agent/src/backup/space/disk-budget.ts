@@ -179,6 +179,7 @@ export class DiskBudget implements SpaceBudget {
       dbSizeBytes,
       availableBytes: freeBytes + logBytes + totalBytes([...snapshots, ...displaceable]),
       logBytesPerSnapshot: logBytes / Math.max(1, snapshots.length - 1),
+      newestBytes: scheduled.findLast(({ verified }) => verified !== null)?.bytes,
     };
     this.shortRetention = policy ? retentionShortfall(policy, space) : null;
     if (isShared) return [...plan.remove];

@@ -3,6 +3,8 @@
 import { FileError } from '@etcd-agent/platform';
 import {
   type AgentMethods,
+  clusterFromSnapshotName,
+  type DiskBudgetView,
   Fault,
   type RpcHandlers,
   type StoredSnapshot,
@@ -11,7 +13,7 @@ import {
 import { testSnapshotDirectory } from '../../backup/directory/test-directory.js';
 import { refuseDuringOperation } from '../../backup/restore/operation-spec.js';
 import type { Snapshots } from '../../backup/snapshots/snapshots.js';
-import { readDiskCapacity } from '../../backup/space/file-systems.js';
+import { readDiskCapacity, readDiskUsage } from '../../backup/space/file-systems.js';
 import { pullSnapshot } from '../../backup/transfer/pull-snapshot.js';
 import { uploadWorkerConfig } from '../../backup/uploads/credentials.js';
 import { runUploadJob } from '../../backup/uploads/job.js';
@@ -63,13 +65,18 @@ export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
       ),
     };
   },
+  async 'snapshot.withoutMetadata'(_params, { host, snapshots }) {
+    const names = await (await snapshots.store()).listWithoutMetadata();
+    const cluster = (await host.store.spec())?.cluster.name;
+    return { names: names.filter((name) => clusterFromSnapshotName(name) === cluster) };
+  },
   async 'snapshot.check'({ sha256, withWarnings }, { snapshots, zeroed }) {
     const { defect, warnings } = await snapshots.check(sha256);
     if (!withWarnings) return { defect };
     return { defect, warnings: [...warnings, ...(await zeroed.warningsOf(sha256))] };
   },
   'snapshot.zeroed': async ({ found }, { zeroed }) => ({ unsettled: await zeroed.examine(found) }),
-  'disk.budget': (_params, context) => unlessStalled(context, context.budget.view()),
+  'disk.budget': (_params, context) => unlessStalled(context, budgetWithUsage(context)),
   'disk.capacity': ({ dataDir, snapshotDir }, { host, snapshots, snapshotDirectory }) =>
     snapshotDirectory.including(snapshotDir, async () =>
       readDiskCapacity(host.files, dataDir, snapshotDir ?? host.paths.snapshotsDir, await snapshots.store()),
@@ -138,6 +145,11 @@ export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
     return uploader.uploadNow();
   },
 };
+
+async function budgetWithUsage({ budget, host }: RpcCallContext): Promise<DiskBudgetView> {
+  const usage = await readDiskUsage(host.files, await host.store.spec());
+  return { ...(await budget.view()), ...(usage && { usage }) };
+}
 
 async function withWorkingFiles(
   { finder }: Snapshots,

@@ -161,6 +161,7 @@ const rules: { readonly [M in keyof AgentMethods]: Rule<M> } = {
   'snapshot.check': 'idempotent',
   'snapshot.zeroed': 'idempotent',
   'snapshot.defects': 'readOnly',
+  'snapshot.withoutMetadata': 'readOnly',
   'snapshot.describe': 'idempotent',
   'snapshot.edit': 'idempotent',
   'snapshot.forget': 'idempotent',

@@ -21,6 +21,7 @@ import {
   shouldResumeFirst,
 } from './findings/changes.js';
 import { findClientNotes } from './findings/clients.js';
+import { withDiskUsage } from './findings/disk-usage.js';
 import { findHealingNotes } from './findings/healing.js';
 import { findOutdatedNodes } from './findings/missed-change.js';
 import { findNodeProblems } from './findings/nodes.js';
@@ -45,9 +46,11 @@ export function diagnose(facts: ClusterStatusInputs): Diagnosis {
   const summary = clusterSummary(facts);
   const drainedNode = summary.hasQuorum ? summary.drain?.node : undefined;
   // The damage may be the cause of any other problem.
-  const problems = [...findStateDamage(summary), ...findProblems(summary)].map((problem) =>
-    afterRunningCommand(duringDrain(withQuorumWarnings(problem, summary), drainedNode), summary),
-  );
+  const problems = [...findStateDamage(summary), ...findProblems(summary)]
+    .map((problem) => withDiskUsage(problem, summary.diskBudgets))
+    .map((problem) =>
+      afterRunningCommand(duringDrain(withQuorumWarnings(problem, summary), drainedNode), summary),
+    );
   const isDegraded = problems.some(({ severity }) => severity !== 'note');
   const exit = summary.availability === 'ok' && isDegraded ? 'degraded' : summary.availability;
   return { ...summary, verdict: verdictOf(summary, exit), problems, exit };

@@ -13,12 +13,21 @@ export type WorkingCopyUse = z.infer<typeof workingCopyUseSchema>;
 const diskBudgetSchema = z.object({
   /** Null unless fewer snapshots fit than the topology keeps. `fits` is 0 if no new one can be taken. */
   shortRetention: z
-    .object({ directory: z.string(), fits: z.int().min(0), keep: z.int(), missingBytes: bytes })
+    .object({
+      directory: z.string(),
+      fits: z.int().min(0),
+      keep: z.int(),
+      missingBytes: bytes,
+      /** The space that the next snapshot lacks, and the margin that it must leave. Set if `fits` is 0, except by older agents. */
+      next: z.object({ missingBytes: bytes, minFreeBytes: bytes }).optional(),
+    })
     .nullable(),
   /** The quarantines that the agent never deletes. `operator` covers every one that no finished repair created. */
   kept: z.array(z.object({ path: z.string(), bytes, reason: z.enum(['latestRepair', 'operator']) })),
   /** The databases that commands have sent or built. Agents below level 15 omit it. */
   workingCopies: z.array(z.object({ path: z.string(), bytes, use: workingCopyUseSchema })).optional(),
+  /** The size of the member's files. Older agents omit this field. */
+  usage: z.object({ databaseBytes: bytes, walBytes: bytes, hasWalDisk: z.boolean() }).optional(),
 });
 export type DiskBudgetView = z.infer<typeof diskBudgetSchema>;
 

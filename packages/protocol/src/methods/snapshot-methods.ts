@@ -62,6 +62,12 @@ export const snapshotMethods = defineMethods({
     params: z.strictObject({}),
     result: z.strictObject({ defects: z.record(snapshotNameSchema, snapshotDefectSchema) }),
   },
+  /** Lists the scheduled snapshots that `snapshot.list` omits for lack of valid metadata. Older agents lack this method. */
+  'snapshot.withoutMetadata': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.strictObject({ names: z.array(snapshotNameSchema).max(storedSnapshotsMax) }),
+  },
   /** Checks the database in a stored snapshot, and records any damage. Older agents lack this method. */
   'snapshot.check': {
     roles: ['coordinator'],

@@ -98,7 +98,13 @@ export function freeDiskSpace(context: ActionContext): Actions {
   const path = `${dataDir}${evidence.disk === 'WAL' ? '/member/wal/' : ''}`;
   return blocker === 'noInodes'
     ? [taskAction(hosts, 'delete unneeded files, however small, but no etcd data', `df -i ${path}`)]
-    : [taskAction(hosts, 'free up disk space without deleting etcd data', `df -h ${path}`)];
+    : [
+        taskAction(
+          hosts,
+          'free up disk space without deleting etcd data',
+          `df -h ${path}; du -h -d 2 ${path}`,
+        ),
+      ];
 }
 
 export function freeMemory(hosts: readonly string[]): Action {

@@ -164,8 +164,11 @@ export function spaceShortage({
   | undefined {
   const requiredBytes =
     snapshotReserveBytes(dbSizeBytes, policy.minFreeBytes) - Math.min(dbSizeBytes, supersededBytes);
-  if (freeBytes + reclaimableBytes >= requiredBytes) return undefined;
-  return `the snapshot directory has ${formatBytes(freeBytes)} free, but a snapshot, its test restore and minFreeBytes require ${formatBytes(requiredBytes)}`;
+  const missingBytes = requiredBytes - freeBytes - reclaimableBytes;
+  if (missingBytes <= 0) return undefined;
+  const alternative =
+    missingBytes <= policy.minFreeBytes ? ', or lower snapshots.minFreeBytes by as much' : '';
+  return `the snapshot directory has ${formatBytes(freeBytes)} free, but a snapshot, its test restore and minFreeBytes require ${formatBytes(requiredBytes)}; add ${formatBytes(missingBytes)}${alternative}`;
 }
 
 /**

@@ -23,7 +23,10 @@ import {
 } from '../../../operations/backup/history/plan/recovery-windows.js';
 import { queryRecoverableRanges } from '../../../operations/backup/history/replay-on-hosts.js';
 import { currentHistoryId } from '../../../operations/backup/history/resolve-recovery-target.js';
-import { listMarkedSnapshots } from '../../../operations/backup/snapshots/snapshot-defects.js';
+import {
+  listMarkedSnapshots,
+  noMetadataText,
+} from '../../../operations/backup/snapshots/snapshot-defects.js';
 import {
   type BucketOverview,
   bucketOverview,
@@ -90,6 +93,11 @@ export async function snapshotListHandler(
       ...bucketNotes(bucket),
       ...onNodes.flatMap(({ where, name, defect }) =>
         defect === null ? [] : [`warning: ${where}:${name} ${describeDefect(defect)}`],
+      ),
+      ...responded.flatMap(({ nodeAddress, value }) =>
+        value.withoutMetadata.map(
+          (name) => `warning: ${nodeAddress.name}:${name} is not listed: ${noMetadataText(value.directory)}`,
+        ),
       ),
       ...problems.map((problem) => `warning: the recoverable ranges are incomplete: ${problem}`),
       ...(here.length + onNodes.length + inBucket.length === 0 && unreachable.length === 0

@@ -14,6 +14,7 @@ import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { ageText } from '../../../base/durations.js';
 import type { LogArchiveStatus } from '../backups/archived-log.js';
+import type { DiskBudgetRow } from '../backups/disk-budgets.js';
 import { noSnapshotSinceRestoreText } from '../backups/scheduled-snapshots.js';
 import type { UploadedSnapshots } from '../backups/uploaded-snapshots.js';
 import type { ClusterSummary } from '../cluster-summary.js';
@@ -28,8 +29,12 @@ export function findBackupProblems(summary: ClusterSummary): ClusterProblem[] {
     .filter(({ serves, waits }) => serves && !waits.some(({ rule }) => backupBlockers.includes(rule)))
     .map(({ name }) => name);
   if (able.length === 0) return [];
+  const full = summary.diskBudgets.filter(({ shortRetention }) => shortRetention?.fits === 0);
+  // Unlike the grace period of an overdue snapshot, this does not start over when the topology changes.
+  const isBlocked = able.every((name) => full.some(({ node }) => node === name));
   return [
-    ...findOverdueSnapshots(summary),
+    ...findNoSpaceForSnapshot(full, isBlocked),
+    ...findOverdueSnapshots(summary).filter(({ id }) => !isBlocked || id !== 'snapshotPending'),
     ...findFailingUploads(summary),
     ...findArchiveProblems(summary, able),
     ...findShortRetention(summary),
@@ -152,9 +157,36 @@ function archiveAction(affected: LogArchiveStatus['nodes']): Action {
   return taskAction(hosts, 'reduce the disk and CPU load', 'vmstat 1 5');
 }
 
-function findShortRetention({ reports }: ClusterSummary): ClusterProblem[] {
-  const short = reports.flatMap(({ node, diskBudget }) =>
-    diskBudget?.shortRetention ? { node, ...diskBudget.shortRetention } : [],
+/** A lower `snapshots.keep` cannot help these nodes. */
+function findNoSpaceForSnapshot(full: readonly DiskBudgetRow[], isBlocked: boolean): ClusterProblem[] {
+  const short = full.flatMap(({ node, shortRetention }) =>
+    shortRetention ? { node, ...shortRetention } : [],
+  );
+  if (short.length === 0) return [];
+  const nodes = short.map(({ node }) => node);
+  const details = short.map(({ node, directory, missingBytes, next }) => {
+    const margin = next ? `; snapshots.minFreeBytes reserves ${formatBytes(next.minFreeBytes)}` : '';
+    return `${node} needs ${formatBytes(next?.missingBytes ?? missingBytes)} more in ${directory}${margin}`;
+  });
+  const mayLowerMargin = short.every(
+    ({ next }) => next === undefined || next.missingBytes <= next.minFreeBytes,
+  );
+  const alternative = mayLowerMargin ? ', or lower snapshots.minFreeBytes by as much' : '';
+  return [
+    problemOf('retentionShort', {
+      nodes,
+      severity: isBlocked ? 'warning' : 'note',
+      cause: 'there is no disk space for the next snapshot',
+      detail: details.join('\n'),
+      consequence: isBlocked ? losesMore : 'Only the other nodes take snapshots',
+      actions: [taskAction(nodes, `add that disk space${alternative}`)],
+    }),
+  ];
+}
+
+function findShortRetention({ diskBudgets }: ClusterSummary): ClusterProblem[] {
+  const short = diskBudgets.flatMap(({ node, shortRetention }) =>
+    shortRetention && shortRetention.fits > 0 ? { node, ...shortRetention } : [],
   );
   if (short.length === 0) return [];
   const nodes = short.map(({ node }) => node);

@@ -58,6 +58,12 @@ it('neither copies a defective snapshot nor deletes an earlier copy of one', asy
   expect(contents()).toEqual(['day 2', 'day 3']);
 });
 
+it('reports a newer snapshot with damaged metadata as skipped', async () => {
+  schedule(3);
+  fake.nodes[0].amend('snapshot.withoutMetadata', { names: [nameOf(2), nameOf(4)] });
+  expect((await fetch()).skipped).toMatchObject([{ node: 'etcd0', name: nameOf(4) }]);
+});
+
 it('moves a damaged copy aside and downloads it again', async () => {
   schedule(3);
   writeFileSync(pathOf(3), 'damaged');

@@ -28,6 +28,7 @@ import {
 import {
   type AgentSnapshot,
   newestSnapshotPredatesRestore,
+  omittedAfter,
   requireScheduledSnapshots,
   withAgentSnapshots,
 } from './sources/agent-snapshots.js';
@@ -92,6 +93,7 @@ export async function fetchNewestSnapshot(
         skipped.push({ ...identity, why });
         continue;
       }
+      skipped.push(...omittedAfter(found, snapshot));
       const present = (await linuxFiles.list(directory)).filter((each) => !defective.includes(each));
       const pathsBeyond = (count: number) =>
         fetchedFilesToPrune(present, bootstrapId, name, count).map((each) => join(directory, each));

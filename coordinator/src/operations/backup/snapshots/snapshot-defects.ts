@@ -20,6 +20,8 @@ export type Defect = Pick<SnapshotDefect, 'kind' | 'reason'>;
 export type MarkedSnapshot = StoredSnapshot & { readonly defect: SnapshotDefect | null };
 type MarkedList = Omit<RpcResult<AgentMethods, 'snapshot.list'>, 'snapshots'> & {
   readonly snapshots: readonly MarkedSnapshot[];
+  /** The names of the files that `snapshots` omits. */
+  readonly withoutMetadata: readonly string[];
 };
 
 /** Like `snapshot.list`, with each snapshot's defect. */
@@ -28,7 +30,12 @@ export async function listMarkedSnapshots(link: NodeLink): Promise<MarkedList> {
   const mayHaveDefects = listed.snapshots.some(({ verified }) => verified === null);
   const marks = mayHaveDefects ? await ignoreUnknownMethod(link.call('snapshot.defects', {})) : undefined;
   const snapshots = listed.snapshots.map((each) => ({ ...each, defect: marks?.defects[each.name] ?? null }));
-  return { ...listed, snapshots };
+  const omitted = await ignoreUnknownMethod(link.call('snapshot.withoutMetadata', {}));
+  return { ...listed, snapshots, withoutMetadata: omitted?.names ?? [] };
+}
+
+export function noMetadataText(directory: string): string {
+  return `its metadata is damaged or missing; to use it, copy it from ${directory} and specify the copy`;
 }
 
 export interface DatabaseFindings {

@@ -24,7 +24,7 @@ import {
   agentMissedRestore,
   wasClusterRestored,
 } from '../../../../cluster/status/backups/scheduled-snapshots.js';
-import { listMarkedSnapshots, type MarkedSnapshot } from '../snapshot-defects.js';
+import { listMarkedSnapshots, type MarkedSnapshot, noMetadataText } from '../snapshot-defects.js';
 import { mergeSnapshotsNewestFirst } from './newest-first.js';
 
 export interface AgentSnapshot extends MarkedSnapshot {
@@ -41,6 +41,14 @@ export interface AgentSnapshots {
   readonly anyResponded: boolean;
   /** The `unreachable` agents that responded, but cannot read their snapshot directory. */
   readonly unread?: readonly UnreadBackups[];
+  /** The snapshots that cannot be selected, because they have no valid metadata. */
+  readonly omitted?: readonly OmittedSnapshot[];
+}
+
+export interface OmittedSnapshot {
+  readonly node: string;
+  readonly name: string;
+  readonly why: string;
 }
 
 /** Passes the agents' snapshots to `use`, and closes the connections afterward. */
@@ -54,7 +62,8 @@ export async function withAgentSnapshots<T>(
       ignoreRemovedNodeFailures(connections, record),
       snapshotsOn,
     );
-    const lists = responded.map(({ value }) => value);
+    const lists = responded.map(({ value }) => value.snapshots);
+    const omitted = responded.flatMap(({ value }) => value.omitted);
     const unread: UnreadBackups[] = [];
     for (const link of connections.links) {
       const node = link.nodeAddress.name;
@@ -71,12 +80,26 @@ export async function withAgentSnapshots<T>(
       );
     }
     const snapshots = mergeSnapshotsNewestFirst(lists);
-    return use({ snapshots, unreachable, unread, anyResponded: responded.length > 0 });
+    return use({ snapshots, unreachable, unread, omitted, anyResponded: responded.length > 0 });
   });
 }
 
-async function snapshotsOn(link: NodeLink): Promise<AgentSnapshot[]> {
-  return withAges(link, (await listMarkedSnapshots(link)).snapshots);
+async function snapshotsOn(
+  link: NodeLink,
+): Promise<{ snapshots: AgentSnapshot[]; omitted: OmittedSnapshot[] }> {
+  const { snapshots, withoutMetadata, directory } = await listMarkedSnapshots(link);
+  const node = link.nodeAddress.name;
+  const omitted = withoutMetadata.map((name) => ({ node, name, why: noMetadataText(directory) }));
+  return { snapshots: withAges(link, snapshots), omitted };
+}
+
+/** The name of a scheduled snapshot starts with its cluster and its time. */
+export function omittedAfter({ omitted = [] }: AgentSnapshots, { name }: AgentSnapshot): OmittedSnapshot[] {
+  return omitted.filter((each) => each.name > name);
+}
+
+export function describeOmitted({ node, name, why }: OmittedSnapshot): string {
+  return `${node}:${name}: ${why}`;
 }
 
 function withAges(link: NodeLink, snapshots: readonly MarkedSnapshot[]): AgentSnapshot[] {
@@ -102,7 +125,7 @@ export async function newestSnapshotPredatesRestore(
 /** Returns this cluster's scheduled snapshots that are verified, wrong or damaged, newest first. Throws Failure if there are none. */
 export function requireScheduledSnapshots(
   { topology }: Cluster,
-  { snapshots, unreachable, anyResponded, unread = [] }: AgentSnapshots,
+  { snapshots, unreachable, anyResponded, unread = [], omitted = [] }: AgentSnapshots,
 ): readonly AgentSnapshot[] {
   const scheduled = snapshots.filter(
     ({ name, origin, verified, defect }) =>
@@ -111,7 +134,7 @@ export function requireScheduledSnapshots(
       clusterFromSnapshotName(name) === topology.name,
   );
   if (scheduled.length > 0) return scheduled;
-  const where = unreachable.map(({ failure }) => failure.parts.what);
+  const where = [...unreachable.map(({ failure }) => failure.parts.what), ...omitted.map(describeOmitted)];
   if (!anyResponded)
     throw new Failure({
       exit: exitCodeForResponses({ responded: [], unreachable }) === 'identity' ? 'identity' : 'unreachable',

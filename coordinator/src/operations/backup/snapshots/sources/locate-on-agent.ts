@@ -15,7 +15,9 @@ import { checkDatabaseOnHost, type Defect } from '../snapshot-defects.js';
 import {
   type AgentSnapshot,
   type AgentSnapshots,
+  describeOmitted,
   newestSnapshotPredatesRestore,
+  omittedAfter,
   requireScheduledSnapshots,
 } from './agent-snapshots.js';
 import type { LocatedSnapshot } from './located-snapshot.js';
@@ -39,7 +41,10 @@ export async function locateSnapshotOnAgent(
     throw new Failure({
       exit: 'usage',
       what: `no such file or snapshot on a reachable agent: ${node === undefined ? '' : `${node}:`}${name}`,
-      where: unreachable,
+      where: [
+        ...unreachable,
+        ...(found.omitted ?? []).filter((each) => each.name === name).map(describeOmitted),
+      ],
       next: `${coordinator()} snapshot list`,
     });
   const { link, ageMs } = snapshot;
@@ -53,6 +58,8 @@ export async function locateSnapshotOnAgent(
     if (cluster.topology.snapshots?.s3 !== undefined)
       terminal.show('latest covers only the agents; the newest snapshot in the bucket is s3:latest');
     for (const why of unreachable) terminal.show(`warning: a newer snapshot may exist: ${why}`);
+    for (const newer of omittedAfter(found, snapshot))
+      terminal.show(`warning: latest skips the newer ${describeOmitted(newer)}`);
     if (defect !== undefined) throw await defectiveLatestFailure(cluster, found, stored, defect);
     warnIfReplacement(terminal, requireScheduledSnapshots(cluster, found));
     if (await newestSnapshotPredatesRestore(cluster, snapshot))

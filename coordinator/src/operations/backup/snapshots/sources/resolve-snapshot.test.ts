@@ -33,3 +33,21 @@ it("a restore refuses latest while a node's backups are unreadable, but accepts 
     workingFile,
   ]);
 });
+
+it('latest names a newer snapshot that it skips because of damaged metadata', async () => {
+  const { context, cluster, nodes } = await FakeCluster.create();
+  const nameOf = (day: number) => `${cluster.topology.name}-2025010${day}T000000Z-rev${day}.snapshot.db`;
+  const shown: string[] = [];
+  const terminal = { ...context.terminal, show: (text: string) => void shown.push(text) };
+  const find = (argument: string) =>
+    withSnapshotArgument({ ...context, terminal }, cluster, { argument }, async ({ name }) => name);
+  nodes[1].amend('snapshot.withoutMetadata', { names: [nameOf(1), nameOf(3)] });
+  const explained = expect.stringContaining(`etcd1:${nameOf(3)}: its metadata is damaged or missing`);
+  for (const argument of ['latest', nameOf(3)])
+    await expect(find(argument)).rejects.toMatchObject({
+      parts: { where: expect.arrayContaining([explained]) },
+    });
+  nodes[0].store('older', { name: nameOf(2), origin: 'scheduled', verified: {} as never });
+  expect(await find('latest')).toBe(`etcd0:${nameOf(2)}`);
+  expect(shown.filter((line) => line.startsWith('warning'))).toEqual([explained]);
+});

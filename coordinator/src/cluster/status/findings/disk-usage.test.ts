@@ -1,0 +1,62 @@
+import { actionTexts } from '@etcd-agent/protocol';
+import { describe, expect, test } from 'vitest';
+import { snapshotsSchema } from '../../../store/topology/schema/snapshot-settings.js';
+import { type StagedNode, waitOf } from '../../../testing/status-facts.js';
+import { diagnosisOf, everyNode, failed } from '../testing/staged.js';
+
+const MiB = 1024 ** 2;
+
+describe('a full disk', () => {
+  const problemOf = (node: StagedNode, walBytes: number) => {
+    const usage = { databaseBytes: 20 * MiB, walBytes, hasWalDisk: false };
+    const report = { diskBudget: { shortRetention: null, kept: [], usage } };
+    return diagnosisOf({ n1: { ...node, report } }).problems[0]!;
+  };
+  const low = { waits: [waitOf('lowDiskSpace')] };
+
+  test.each([low, failed('etcdCrashes/diskFull')])(
+    'names a large WAL and the setting that shrinks it',
+    (node) => {
+      const problem = problemOf(node, 611 * MiB);
+      expect(problem.detail).toMatch(/n1: the WAL uses 611 MiB, the database 20/);
+      expect(actionTexts(problem).join()).toContain('lower etcd.snapshotCount');
+    },
+  );
+
+  test('does not suggest that setting for the WAL files that etcd always keeps', () => {
+    expect(actionTexts(problemOf(low, 366 * MiB)).join()).not.toContain('snapshotCount');
+  });
+});
+
+describe('a disk without space for the next snapshot', () => {
+  const full = (next?: { missingBytes: number; minFreeBytes: number }): StagedNode => {
+    const shortRetention = { directory: '/s', fits: 0, keep: 8, missingBytes: 900 * MiB, next };
+    return { report: { diskBudget: { shortRetention, kept: [] } } };
+  };
+  const short = full({ missingBytes: 110 * MiB, minFreeBytes: 1024 * MiB });
+
+  test('degrades the cluster right after a restore or an apply, and names the amount and minFreeBytes', () => {
+    const scheduleHistory = { unchangedMs: 0, isComplete: true, isRestored: true, agents: [] };
+    const settings = { snapshots: snapshotsSchema.parse({ every: '1h' }) };
+    const { exit, problems } = diagnosisOf(everyNode(short), { scheduleHistory }, settings);
+    expect(exit).toBe('degraded');
+    expect(problems.map(({ id }) => id)).not.toContain('snapshotPending');
+    expect(problems[0]!.detail).toContain('n0 needs 110 MiB more in /s');
+    expect(problems[0]!.action.text).toMatch(
+      /add that disk space, or lower snapshots.minFreeBytes by as much$/,
+    );
+  });
+
+  test('is only a note while another node can take snapshots', () => {
+    expect(diagnosisOf({ n1: short })).toMatchObject({ exit: 'ok', problems: [{ id: 'retentionShort' }] });
+  });
+
+  test('does not suggest a lower minFreeBytes if that is not enough', () => {
+    const { problems } = diagnosisOf(everyNode(full({ missingBytes: 110 * MiB, minFreeBytes: MiB })));
+    expect(problems[0]!.action.text).toMatch(/add that disk space$/);
+  });
+
+  test('on older agents is reported with the amount for the whole retention', () => {
+    expect(diagnosisOf(everyNode(full())).problems[0]!.detail).toContain('n0 needs 900 MiB more');
+  });
+});
