@@ -114,12 +114,12 @@ test('status reports why scheduled snapshots fail, and stays degraded even if th
   schedule('10s', '900000GiB');
   await cluster.must(['apply', '-f', cluster.topologyFile]);
   await waitFor(
-    'a degraded status',
+    'overdue snapshots',
     async () => {
       // The grace period is 20 s in either direction, so this leaves a slow command 35 s.
       const soon = new Date(Date.now() + 15_000);
       utimesSync(join(cluster.stateDir, 'cluster.yaml'), soon, soon);
-      return (await cluster.coordinator(['status'])).code === 3;
+      return JSON.parse((await cluster.coordinator(['status', '-o', 'json'])).stdout).snapshots.overdue;
     },
     120_000,
     8_000,

@@ -29,7 +29,7 @@ export function findBackupProblems(summary: ClusterSummary): ClusterProblem[] {
     .filter(({ serves, waits }) => serves && !waits.some(({ rule }) => backupBlockers.includes(rule)))
     .map(({ name }) => name);
   if (able.length === 0) return [];
-  const full = summary.diskBudgets.filter(({ shortRetention }) => shortRetention?.fits === 0);
+  const full = summary.diskBudgets.filter((budget) => lacksSpaceForSnapshot(budget, summary));
   // Unlike the grace period of an overdue snapshot, this does not start over when the topology changes.
   const isBlocked = able.every((name) => full.some(({ node }) => node === name));
   return [
@@ -155,6 +155,14 @@ function archiveAction(affected: LogArchiveStatus['nodes']): Action {
       'fix that error; if the archive lacks space, free disk space or lower snapshots.minFreeBytes',
     );
   return taskAction(hosts, 'reduce the disk and CPU load', 'vmstat 1 5');
+}
+
+/** For a few seconds after an apply, an agent's figures still include the previous `minFreeBytes`. */
+function lacksSpaceForSnapshot({ shortRetention }: DiskBudgetRow, { facts }: ClusterSummary): boolean {
+  const settings = facts.cluster.topology.snapshots;
+  if (settings === undefined || shortRetention?.fits !== 0) return false;
+  const { next } = shortRetention;
+  return next === undefined || next.missingBytes > next.minFreeBytes - settings.minFreeBytes;
 }
 
 /** A lower `snapshots.keep` cannot help these nodes. */

@@ -33,11 +33,14 @@ describe('a disk without space for the next snapshot', () => {
     const shortRetention = { directory: '/s', fits: 0, keep: 8, missingBytes: 900 * MiB, next };
     return { report: { diskBudget: { shortRetention, kept: [] } } };
   };
+  const withMargin = (minFreeBytes: string) => ({
+    snapshots: snapshotsSchema.parse({ every: '1h', minFreeBytes }),
+  });
+  const settings = withMargin('1GiB');
   const short = full({ missingBytes: 110 * MiB, minFreeBytes: 1024 * MiB });
 
   test('degrades the cluster right after a restore or an apply, and names the amount and minFreeBytes', () => {
     const scheduleHistory = { unchangedMs: 0, isComplete: true, isRestored: true, agents: [] };
-    const settings = { snapshots: snapshotsSchema.parse({ every: '1h' }) };
     const { exit, problems } = diagnosisOf(everyNode(short), { scheduleHistory }, settings);
     expect(exit).toBe('degraded');
     expect(problems.map(({ id }) => id)).not.toContain('snapshotPending');
@@ -47,16 +50,30 @@ describe('a disk without space for the next snapshot', () => {
     );
   });
 
+  test('is resolved as soon as a low enough minFreeBytes is applied', () => {
+    expect(diagnosisOf(everyNode(short), {}, withMargin('915MiB')).exit).toBe('degraded');
+    expect(diagnosisOf(everyNode(short), {}, withMargin('914MiB')).exit).toBe('ok');
+  });
+
   test('is only a note while another node can take snapshots', () => {
-    expect(diagnosisOf({ n1: short })).toMatchObject({ exit: 'ok', problems: [{ id: 'retentionShort' }] });
+    expect(diagnosisOf({ n1: short }, {}, settings)).toMatchObject({
+      exit: 'ok',
+      problems: [{ id: 'retentionShort' }],
+    });
   });
 
   test('does not suggest a lower minFreeBytes if that is not enough', () => {
-    const { problems } = diagnosisOf(everyNode(full({ missingBytes: 110 * MiB, minFreeBytes: MiB })));
+    const { problems } = diagnosisOf(
+      everyNode(full({ missingBytes: 110 * MiB, minFreeBytes: MiB })),
+      {},
+      withMargin('1MiB'),
+    );
     expect(problems[0]!.action.text).toMatch(/add that disk space$/);
   });
 
   test('on older agents is reported with the amount for the whole retention', () => {
-    expect(diagnosisOf(everyNode(full())).problems[0]!.detail).toContain('n0 needs 900 MiB more');
+    expect(diagnosisOf(everyNode(full()), {}, settings).problems[0]!.detail).toContain(
+      'n0 needs 900 MiB more',
+    );
   });
 });
