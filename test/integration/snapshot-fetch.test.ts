@@ -101,13 +101,17 @@ test('snapshot fetch fails and creates nothing if no snapshot exists or the targ
   expect(readdirSync(target)).toEqual([]);
 });
 
-test('status is degraded if no snapshot has succeeded after the grace period', async () => {
-  expect(await json(['status'])).toMatchObject({ snapshots: { newest: null, overdue: false } });
+test('status is degraded at once if no snapshot fits, and reports it as overdue after the grace period', async () => {
+  await waitFor('a degraded status', async () => (await cluster.coordinator(['status'])).code === 3, 60_000);
+  expect(await json(['status'], 3)).toMatchObject({ snapshots: { newest: null, overdue: false } });
   endGrace();
   const outcome = await cluster.coordinator(['status', '-o', 'json']);
   expectExit(outcome, 3);
   expect(JSON.parse(outcome.stdout)).toMatchObject({ snapshots: { newest: null, overdue: true } });
-  expect(problemsOf(outcome)[0]).toMatchObject({ id: 'snapshotsOverdue', severity: 'warning' });
+  expect(problemsOf(outcome).slice(0, 2)).toMatchObject([
+    { id: 'retentionShort', severity: 'warning' },
+    { id: 'snapshotsOverdue', severity: 'warning' },
+  ]);
 });
 
 test('status reports why scheduled snapshots fail, and stays degraded even if the topology file was just modified', async () => {

@@ -1,9 +1,14 @@
-import { resolve } from 'node:path';
+import { writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { Readable } from 'node:stream';
+import { gzipSync } from 'node:zlib';
+import { encrypt, generateAgeIdentity } from '@etcd-agent/offsite';
 import { linuxFiles } from '@etcd-agent/platform';
 import { expect, it } from 'vitest';
 import { localDisk } from '../../../../base/local-disk.js';
 import { FakeCluster } from '../../../recovery/testing/fake-cluster.js';
-import { replaceDuringTest } from '../../../recovery/testing/test-state.js';
+import { replaceDuringTest, temporaryDirectory } from '../../../recovery/testing/test-state.js';
+import { checkSnapshotFile } from '../snapshot-file.js';
 import { withSnapshotArgument } from './resolve-snapshot.js';
 
 it("a local file named latest takes precedence over the hosts' snapshots", async () => {
@@ -50,4 +55,22 @@ it('latest names a newer snapshot that it skips because of damaged metadata', as
   nodes[0].store('older', { name: nameOf(2), origin: 'scheduled', verified: {} as never });
   expect(await find('latest')).toBe(`etcd0:${nameOf(2)}`);
   expect(shown.filter((line) => line.startsWith('warning'))).toEqual([explained]);
+});
+
+it('the advice for a compressed snapshot in an encrypted file names that file', async () => {
+  const { context, cluster } = await FakeCluster.create();
+  const { identity, recipient } = await generateAgeIdentity();
+  const argument = join(temporaryDirectory(), 'a.db.gz.age');
+  const recoveryFile = `${argument}.key`;
+  await writeFile(recoveryFile, identity);
+  await writeFile(argument, encrypt(Readable.from(gzipSync('snapshot')), [recipient]));
+  const read = withSnapshotArgument(context, cluster, { argument, recoveryFile }, (source) =>
+    source.withFile(checkSnapshotFile),
+  );
+  await expect(read).rejects.toMatchObject({
+    parts: {
+      what: `the plaintext of ${argument} is compressed with gzip`,
+      next: expect.stringContaining(`age -d -i KEY_FILE ${argument}`),
+    },
+  });
 });
