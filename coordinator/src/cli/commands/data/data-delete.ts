@@ -49,7 +49,14 @@ function warningLines(warnings: readonly string[]): string[] {
 }
 
 function countTable(counts: readonly PrefixKeyCount[]): string {
-  const rows = counts.map(({ prefix, keys }) => [String(keys), prefix]);
+  const rows = counts.flatMap(({ prefix, keys, siblings }) => {
+    if (siblings === undefined) return [[String(keys), prefix]];
+    const unlisted = siblings.reduce((rest, each) => rest - each.keys, keys);
+    return [
+      ...siblings.map((each) => [String(each.keys), each.prefix]),
+      ...(unlisted > 0 ? [[String(unlisted), `(other keys that start with ${prefix})`]] : []),
+    ];
+  });
   return renderTable(['KEYS', 'PREFIX'], rows);
 }
 

@@ -38,12 +38,21 @@ function countsView(
 ): CommandView {
   const { total, revision } = listing;
   const rows = groups.groups.map(({ group, keys }) => ({ group: formatKey(group), keys }));
+  const prefixes = groups.prefixes.map(({ group, keys }) => ({ prefix: formatKey(group), keys }));
   const beyond = groups.beyondGroups;
   return {
-    document: { kind: 'KeyCounts', prefix, revision, total, groups: rows, keysBeyondGroups: beyond },
+    document: {
+      kind: 'KeyCounts',
+      prefix,
+      revision,
+      total,
+      groups: rows,
+      prefixes,
+      keysBeyondGroups: beyond,
+    },
     table: renderTable(
       ['KEYS', 'PREFIX'],
-      [...rows.map(({ group, keys }) => [String(keys), group]), [String(total), '(all)']],
+      [...prefixes.map((row) => [String(row.keys), row.prefix]), [String(total), '(all)']],
     ),
     notes: [
       `revision ${revision}`,

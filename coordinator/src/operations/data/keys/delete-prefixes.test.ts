@@ -50,6 +50,23 @@ it('requires the cluster name, saves a snapshot, and deletes only the keys under
   expect((await outline(change)).steps).toEqual([]);
 });
 
+it('lists each path that a prefix without a final slash matches', async () => {
+  const { change, keys } = await setUp(['/db1', '/db2', '/db1/']);
+  keys.put({ '/db1': '', '/db1/a': '', '/db1/b/c': '', '/db10/a': '', '/db2/a': '' });
+  const { counts, warnings } = await change.observe({ defer() {} } as never);
+  const siblings = [
+    { prefix: '/db1', keys: 1 },
+    { prefix: '/db1/', keys: 2 },
+    { prefix: '/db10/', keys: 1 },
+  ];
+  expect(counts).toEqual([
+    { prefix: '/db1', keys: 4, siblings },
+    { prefix: '/db2', keys: 1 },
+    { prefix: '/db1/', keys: 2 },
+  ]);
+  expect(warnings).toEqual([expect.stringContaining('/db1 has no final slash')]);
+});
+
 it("keeps the agents' keys under a prefix that encloses them", async () => {
   const { run, change, keys } = await setUp(['/']);
   await run(change);

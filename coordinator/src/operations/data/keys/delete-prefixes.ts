@@ -28,6 +28,7 @@ import {
   planWatchedDeletion,
   type WatchedDeletion,
 } from './plan/deletion-ranges.js';
+import { findSiblingPrefixes } from './sibling-prefixes.js';
 import { throttleProgress } from './throttle-progress.js';
 
 export interface DeletePrefixesRequest {
@@ -38,6 +39,8 @@ export interface DeletePrefixesRequest {
 export interface PrefixKeyCount {
   readonly prefix: string;
   readonly keys: number;
+  /** The first paths that the prefix matches. Set only if it lacks a final slash, and so matches other paths. */
+  readonly siblings?: readonly PrefixKeyCount[];
 }
 
 /** A snapshot that can be restored to undo the deletion. */
@@ -92,7 +95,10 @@ export function deletePrefixesChange(
       const watched = await observeWatchedKeys(keyClient, prefixes).catch(
         rethrowAsEtcdFailure('cannot check for Kubernetes API servers', { next: `${coordinator()} status` }),
       );
-      return { cluster, keyClient, counts, ...watched };
+      const warnings = counts
+        .filter(({ siblings }) => siblings !== undefined)
+        .map(({ prefix }) => `${prefix} has no final slash, so it matches other paths than ${prefix}/`);
+      return { cluster, keyClient, counts, ...watched, warnings: [...warnings, ...watched.warnings] };
     },
     plan: ({ counts }) => counts.reduce((sum, { keys }) => sum + keys, 0),
     outline: (total, { cluster, counts }) => ({
@@ -201,11 +207,12 @@ async function countEach(
   prefixes: readonly string[],
 ): Promise<PrefixKeyCount[]> {
   const counts: PrefixKeyCount[] = [];
-  for (const prefix of prefixes)
-    counts.push({
-      prefix,
-      keys: await countKeysInRanges(deletionRanges([parseEscapedKey(prefix)]), keyClient),
-    });
+  for (const prefix of prefixes) {
+    const bytes = parseEscapedKey(prefix);
+    const keys = await countKeysInRanges(deletionRanges([bytes]), keyClient);
+    const siblings = await findSiblingPrefixes(keyClient, bytes);
+    counts.push({ prefix, keys, ...(siblings.length > 0 && { siblings }) });
+  }
   return counts;
 }
 

@@ -39,6 +39,8 @@ export interface KeyGroupCount {
 
 export class KeyGroupCounter {
   private readonly counts = new Map<string, number>();
+  /** The groups that are also the name of a key. */
+  private readonly wholeKeys = new Set<string>();
   private beyond = 0;
 
   constructor(private readonly depth: number) {}
@@ -47,8 +49,12 @@ export class KeyGroupCounter {
     // latin1 maps each byte to one character, so distinct byte sequences yield distinct strings.
     const group = Buffer.from(keyGroupOf(key, this.depth)).toString('latin1');
     const before = this.counts.get(group);
-    if (before === undefined && this.counts.size >= groupsMax) this.beyond += 1;
-    else this.counts.set(group, (before ?? 0) + 1);
+    if (before === undefined && this.counts.size >= groupsMax) {
+      this.beyond += 1;
+      return;
+    }
+    this.counts.set(group, (before ?? 0) + 1);
+    if (group.length === key.length) this.wholeKeys.add(group);
   }
 
   /** The key count for each group, sorted by group name in byte order. */
@@ -56,6 +62,17 @@ export class KeyGroupCounter {
     return [...this.counts]
       .map(([group, keys]) => ({ group: Buffer.from(group, 'latin1'), keys }))
       .sort((a, b) => Buffer.compare(a.group, b.group));
+  }
+
+  /** Like `groups`, but with the final slash, without which `/db1` also matches `/db10`. A whole key has its own entry. */
+  get prefixes(): readonly KeyGroupCount[] {
+    return this.groups.flatMap(({ group, keys }) => {
+      const whole = this.wholeKeys.has(Buffer.from(group).toString('latin1')) ? 1 : 0;
+      return [
+        { group, keys: whole },
+        { group: Buffer.concat([group, Buffer.of(slash)]), keys: keys - whole },
+      ].filter((each) => each.keys > 0);
+    });
   }
 
   /** The number of keys left ungrouped because the group limit was reached. */

@@ -70,3 +70,13 @@ it('reads prefer a healthy follower, then the leader, then the member that just 
   expect(pickFollower({ endpoints: [b] }, 'b')?.name).toBe('b');
   expect(pickFollower({ endpoints: [down] }, undefined)).toBeUndefined();
 });
+
+it('a prefix has its final slash, and is counted apart from the key of the same name', () => {
+  const counts = new KeyGroupCounter(2);
+  for (const key of ['/s/db1', '/s/db1/a', '/s/db1/b', '/s/db10/a']) counts.add(Buffer.from(key));
+  expect(counts.prefixes.map(({ group, keys }) => `${group} ${keys}`)).toEqual([
+    '/s/db1 1',
+    '/s/db1/ 2',
+    '/s/db10/ 1',
+  ]);
+});
