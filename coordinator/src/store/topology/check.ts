@@ -21,12 +21,21 @@ export function checkTopology(topology: TopologyFile): TopologyFinding[] {
     ...mixedLoopback(topology),
     ...partialPeerNetwork(topology),
     ...timing(topology),
+    ...retentionInHours(topology),
     ...clientCertAuth(topology),
     ...pkiSources(topology),
     ...certifiedLoopback(topology),
     ...voterCount(topology),
   ];
   return findings.sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
+}
+
+/** A plain number of four or more digits is probably meant as revisions. */
+function retentionInHours({ etcd }: TopologyFile): TopologyFinding[] {
+  const { autoCompactionMode, autoCompactionRetention: retention = '' } = etcd;
+  if (autoCompactionMode !== 'periodic' || !/^[1-9]\d{3,}$/.test(retention)) return [];
+  const message = `in periodic mode, ${retention} means ${retention} hours (${Math.round(Number(retention) / 24)} days) of history; add a unit, as in 8h, or set autoCompactionMode: revision`;
+  return [{ severity: 'warning', path: ['etcd', 'autoCompactionRetention'], message }];
 }
 
 function duplicateNames({ nodes }: TopologyFile): TopologyFinding[] {

@@ -183,6 +183,16 @@ describe('a topology', () => {
     expect(() => etcd('fast')).toThrow();
   });
 
+  it.each([
+    ['periodic', '25000', [expect.stringContaining('25000 hours (1042 days)')]],
+    ['periodic', '72', []],
+    ['periodic', '1000h', []],
+    ['revision', '25000', []],
+  ])('with the %s retention %s warns only if the unit is probably a mistake', (mode, retention, expected) => {
+    const etcd = `etcd: { autoCompactionMode: ${mode}, autoCompactionRetention: ${retention} }\n`;
+    expect(parse(threeNodeTopology + etcd).warnings.map(({ message }) => message)).toEqual(expected);
+  });
+
   it('with three nodes has no warnings', () => {
     expect(parse(threeNodeTopology).warnings).toEqual([]);
   });

@@ -111,6 +111,11 @@ const rows: readonly (readonly Panel[])[] = [
     }),
   ],
   [
+    graph('Watchers', 'none', { '{{node}}': `etcd_debugging_mvcc_watcher_total${inCluster}` }),
+    graph('Watch streams', 'none', { '{{node}}': `etcd_debugging_mvcc_watch_stream_total${inCluster}` }),
+    graph('etcd memory', 'bytes', { '{{node}}': `process_resident_memory_bytes${inCluster}` }),
+  ],
+  [
     graph('Free space on the fullest disk', 'percentunit', {
       '{{node}}': `min by (node) (${agent('host_filesystem_available_bytes')} / ${agent('host_filesystem_size_bytes')})`,
     }),
