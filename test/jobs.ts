@@ -148,7 +148,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/patroni-reboots.test.ts': 380,
   'test/hosts/patroni-restore-failsafe.test.ts': 300,
   'test/hosts/patroni-restore.test.ts': 320,
-  'test/hosts/patroni.test.ts': 180,
+  'test/hosts/patroni.test.ts': 230,
   'test/hosts/readme.test.ts': 110,
   'test/hosts/release-upgrade-custom-dir.test.ts': 600,
   'test/hosts/release-upgrade.test.ts': 600,

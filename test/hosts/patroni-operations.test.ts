@@ -71,6 +71,7 @@ function defineTests(lab: Lab): void {
 
   /** Runs one printed step where it says. A step in prose must be one that this function knows. */
   async function follow(step: string): Promise<void> {
+    if (step.startsWith('# ')) return;
     const named = databases.filter(({ scope }) => step.includes(scope));
     if (/^(coordinator|sleep) /.test(step)) return void (await replayShellBlock(operator, step));
     expect(named, step).not.toEqual([]);

@@ -43,14 +43,14 @@ let env: Record<string, string>;
 const get = async (key: string) => (await valuesWithPrefix(cluster, key)).join();
 
 /** Returns the revision. */
-async function writeApplicationKeys(primary: string, on = cluster): Promise<number> {
+async function writeApplicationKeys(primary: string, on = cluster, config = '{"ttl":30}'): Promise<number> {
   const gateway = new EtcdGatewayClient(on.node('etcd0').clientURL, await etcdCredentials(on));
   const { ID } = await gateway.call('lease/grant', { TTL: 3600 });
   const values = [
     ['/lock', primary, ID],
     ['/registry/namespaces/default', 'k8s'],
     ['/service/db/initialize', '7312345678901234567'],
-    ['/service/db/config', '{"ttl":30}'],
+    ['/service/db/config', config],
     ['/service/db/leader', primary, ID],
     ['/service/db/members/pg1', '{"api_url":"","conn_url":""}', ID],
     ['/stolon/cluster/db/clusterdata', '{"formatVersion":1,"keepers":{}}'],
@@ -243,12 +243,13 @@ describe.runIf(needs('s3'))('the routes that replace the data', () => {
     await route.check?.(await interruptAndResume(await route.arrange(0), 'a rebuild', env));
   });
 
+  const pausedConfig = '{"ttl":30,"pause":true}';
   const losslessRoutes: Record<string, (context: TestContext) => Promise<void>> = {
     async migrate(context) {
       const source = await clusterForTest(context, { nodes: 1, name: 'source', version: '3.5.30' });
       await source.prepare();
       await source.must(['bootstrap', '--yes']);
-      await writeApplicationKeys('pg1', source);
+      await writeApplicationKeys('pg1', source, pausedConfig);
       await writeApplicationKeys('pg2');
       const args = ['migrate', '--replace', '--settle', '1s', ...confirmed];
       const outcome = await cluster.coordinator(args, {
@@ -269,7 +270,9 @@ describe.runIf(needs('s3'))('the routes that replace the data', () => {
     async ([, act], context) => {
       await act(context);
       expect(await get('/service/db/leader')).toBe('pg1');
-      expect(await get('/service/db/config')).toBe('{"ttl":30}');
+      expect(await get('/service/db/config')).toBe(
+        act === losslessRoutes.migrate ? pausedConfig : '{"ttl":30}',
+      );
     },
   );
 });

@@ -28,6 +28,8 @@ export function etcdOf(version: string, changes: Partial<EtcdSetup> = {}): EtcdS
     authentication: 'unused',
     gatewayHasIdentity: true,
     electionTimeoutMs: 2_500,
+    memberCount: 3,
+    usesJwt: false,
     ...changes,
   };
 }

@@ -6,7 +6,7 @@ import { tryReadAuthState } from '../auth/auth-state.js';
 import { LiveKeyReader } from '../members/live-key-reader.js';
 import { desiredNodes } from '../record/bootstrapped-record.js';
 import type { Cluster } from '../record/open-cluster.js';
-import { readClusterRecord } from '../record/open-cluster.js';
+import { readCluster, readClusterRecord } from '../record/open-cluster.js';
 import { findPatroniClusters } from './find-patroni.js';
 import { findConflictsOfChange, type PatroniConflict } from './plan/conflicts.js';
 import { type EtcdSetup, etcdSetupOf, type PatroniObservation, type PatroniSearch } from './plan/facts.js';
@@ -47,20 +47,29 @@ export function searchPatroni(cluster: Pick<Cluster, 'state' | 'nodeAddresses'>)
 }
 
 /** For a change that stops members but keeps their settings. It needs no observation of the members. */
-export async function findConflictsOfStop(cluster: Cluster): Promise<PatroniConflict[]> {
-  const record = await readClusterRecord(cluster.state);
+export async function findConflictsOfStop(
+  state: Cluster['state'],
+  sendsSigterm: boolean,
+): Promise<PatroniConflict[]> {
+  const record = await readClusterRecord(state);
   if (record?.completedAt === undefined) return [];
+  const cluster = await readCluster(state);
   const members = desiredNodes(cluster.nodeAddresses, record).map(({ name }) => ({
     node: name,
     healthy: true,
     version: record.etcdVersion,
   }));
   const { search, etcd } = await observePatroni(cluster, members);
-  const change = { before: etcd, after: etcd, stopsMembers: true, sendsSigterm: members.length === 1 };
+  const change = {
+    before: etcd,
+    after: etcd,
+    stopsMembers: true,
+    sendsSigterm: sendsSigterm || members.length === 1,
+  };
   return findConflictsOfChange(search, change);
 }
 
-function authenticationOf(access: AuthSettings | undefined): EtcdSetup['authentication'] {
+export function authenticationOf(access: AuthSettings | undefined): EtcdSetup['authentication'] {
   if (access === undefined) return 'unknown';
   if (access.enabled) return 'enabled';
   return access.users.length > 0 ? 'disabled' : 'unused';

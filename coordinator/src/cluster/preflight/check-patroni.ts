@@ -1,7 +1,7 @@
 /** Reports the known conflicts with the Patroni clusters that use this etcd. None of them fails the check. */
 import { observePatroni } from '../patroni/observe-patroni.js';
 import { findPatroniConflicts } from '../patroni/plan/conflicts.js';
-import { summarizeClusters } from '../patroni/plan/patronictl.js';
+import { summarizeClusters, withPatronictlHint } from '../patroni/plan/patronictl.js';
 import type { Cluster } from '../record/open-cluster.js';
 import type { MemberRow } from '../status/members.js';
 import { type PreflightFinding, preflightFinding } from './findings.js';
@@ -26,7 +26,7 @@ export async function checkPatroni(
     return [preflightFinding(coordinatorRow, 'patroni', 'ok', `no known conflict with ${names}`)];
   }
   return conflicts.map(({ message, before, after }) => {
-    const next = [...before, ...after].join('\n') || undefined;
+    const next = withPatronictlHint([...before, ...after]).join('\n') || undefined;
     return preflightFinding(coordinatorRow, 'patroni', 'warn', message, { next });
   });
 }

@@ -16,8 +16,11 @@ export interface Change<Observed, Plan, Result> {
   readonly interruptsMembers: boolean;
   /** If true, the plan names the units that depend on etcd on the outline's nodes. Defaults to `interruptsMembers`. */
   readonly affectsDependents?: boolean;
-  /** If true, the plan warns about a Patroni that a member's stop endangers. A change of etcd's settings does that itself. */
-  readonly warnsAboutPatroni?: boolean;
+  /**
+   * If `interruptsMembers` is true, the runner warns about every Patroni that a member's stop endangers. Set this only if
+   * the members receive SIGTERM, if the change does its own check, or if it stops no member that serves clients.
+   */
+  readonly patroniCheck?: 'sigterm' | 'own' | 'notNeeded';
   /**
    * If true, the change waits for automatic maintenance to finish and blocks it until the change ends. Must be false
    * for a repair, which must never wait.

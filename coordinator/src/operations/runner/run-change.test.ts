@@ -1,8 +1,9 @@
-import { beforeEach, describe, expect, expectTypeOf, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { setCommandArgs } from '../../base/advice/suggested-commands.js';
 import type { Terminal } from '../../base/context.js';
 import { silentContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
+import * as patroniModule from '../../cluster/patroni/observe-patroni.js';
 import { readAuditLog, runningCommand } from '../../store/audit/audit-log.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { bootstrappedTestCluster } from '../../testing/fake-agents.js';
@@ -72,6 +73,23 @@ it('a change does not compile until it declares each safety trait', () => {
   expectTypeOf<Omit<TestChange, 'interruptsMembers'>>().not.toExtend<TestChange>();
   expectTypeOf<Omit<TestChange, 'excludesMaintenance'>>().not.toExtend<TestChange>();
   expectTypeOf<Omit<TestChange, 'duringAdoption'>>().not.toExtend<TestChange>();
+});
+
+it('a change that interrupts members is checked for Patroni unless it declares otherwise', async () => {
+  const conflict = {
+    id: 'abortedRenewal',
+    severity: 'warning',
+    message: 'at risk',
+    before: [],
+    after: [],
+  } as const;
+  const search = vi.spyOn(patroniModule, 'findConflictsOfStop').mockResolvedValue([conflict]);
+  onTestFinished(() => search.mockRestore());
+  const interrupts = { interruptsMembers: true, affectsDependents: false };
+  expect((await run({ dryRun: true }, interrupts)).warnings).toContain('warning: at risk');
+  expect((await run({ dryRun: true }, { ...interrupts, patroniCheck: 'own' })).warnings).toEqual([
+    'a warning',
+  ]);
 });
 
 it('runs the phases in order and audits plan, steps and result', async () => {

@@ -14,7 +14,7 @@ import { connectToAgents, withAgents } from '../../cluster/agents/query-agents.j
 import { queryDependentUnits } from '../../cluster/agents/query-dependents.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
 import { findConflictsOfStop } from '../../cluster/patroni/observe-patroni.js';
-import { describeConflict } from '../../cluster/patroni/plan/conflicts.js';
+import { describeConflict, type PatroniConflict } from '../../cluster/patroni/plan/conflicts.js';
 import { type Cluster, readCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { refuseStaleState } from '../../cluster/specs/publish-specs.js';
 import { auditFailure } from '../../store/audit/audit.js';
@@ -104,8 +104,7 @@ class Run<O, P, R> implements ResourceScope {
     const { steps, refusal } = first.outline;
     const rehearsal = steps.length === 0 ? undefined : change.rehearse?.(first.plan, first.observed);
     const warnings = [...((await rehearsal) ?? []), ...(await this.dependentWarnings(first.outline))];
-    const stopsMembers = change.warnsAboutPatroni === true && steps.length > 0;
-    const conflicts = stopsMembers ? await findConflictsOfStop(await readCluster(this.state)) : [];
+    const conflicts = steps.length > 0 ? await this.patroniConflicts() : [];
     warnings.push(...conflicts.map((conflict) => `warning: ${describeConflict(conflict)}`));
     const stopped = {
       observed: first.observed,
@@ -228,6 +227,12 @@ class Run<O, P, R> implements ResourceScope {
       await withAgents(cluster, cluster.nodeAddresses.filter(isAffected), query),
       removed,
     );
+  }
+
+  private async patroniConflicts(): Promise<PatroniConflict[]> {
+    const { interruptsMembers, patroniCheck } = this.change;
+    if (!interruptsMembers || patroniCheck === 'own' || patroniCheck === 'notNeeded') return [];
+    return findConflictsOfStop(this.state, patroniCheck === 'sigterm');
   }
 
   private async replan(agreed: ChangeOutline): Promise<Planned<O, P>> {

@@ -6,8 +6,10 @@ import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
+import { patronictlHint } from '../../../cluster/patroni/plan/patronictl.js';
 import type { MigrationResult } from '../../../operations/adopt/migrate/finish-migration.js';
 import { MigrateChange, type ObservedMigration } from '../../../operations/adopt/migrate/migrate-change.js';
+import { startPatroniSteps } from '../../../operations/adopt/migrate/plan/move-patroni.js';
 import {
   type CertificateReuse,
   keyCountText,
@@ -97,7 +99,7 @@ function migrationPlanView(
 function migratedView(source: MigrationSourceFacts, result: MigrationResult): CommandView {
   const {
     migration: { auth, revision },
-    comparison: { keys, leasedKeys },
+    comparison: { keys, leasedKeys, patroniPrefixes },
     target,
     restored,
     certificates,
@@ -115,6 +117,7 @@ function migratedView(source: MigrationSourceFacts, result: MigrationResult): Co
       source: { ...sourceDocument(source), revision },
       keys,
       leasedKeys,
+      patroniPrefixes,
       auth,
       certificates,
       endpoints,
@@ -137,6 +140,8 @@ function migratedView(source: MigrationSourceFacts, result: MigrationResult): Co
     notes: [
       ...v2KeyWarnings(source).map((line) => `warning: ${line}`),
       ...(restore?.notes ?? []),
+      ...(patroniPrefixes.length > 0 ? [patronictlHint] : []),
+      ...startPatroniSteps(patroniPrefixes).map(nextStep),
       nextStep(
         'start the applications with these settings, and stop the source so that no client writes to it',
       ),

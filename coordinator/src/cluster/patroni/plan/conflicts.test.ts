@@ -148,3 +148,35 @@ test('200 clusters get a short message, and one loop that names them all', () =>
     /^for scope in db0 .* db199; do PATRONI_NAMESPACE=\/pg\/ patronictl pause --wait "\$scope"; done$/,
   );
 });
+
+test.each([
+  ['4.1.0', '3.6.18', 3, 20, []],
+  ['4.1.0', '3.6.18', 1, 20, []],
+  ['4.1.0', '3.6.18', 3, 22, ['patronictl edit-config db --force --set retry_timeout=20']],
+  ['4.1.0', '3.6.18', 5, 30, []],
+  ['4.1.1', '3.6.18', 3, 40, []],
+  ['4.1.0', '3.5.37', 3, 40, []],
+])(
+  'failsafe_mode with Patroni %s, etcd %s, %i members and retry_timeout %i needs %j',
+  (patroni, version, memberCount, retryTimeoutSeconds, steps) => {
+    const etcd = etcdOf(version, { memberCount, electionTimeoutMs: undefined });
+    const found = conflicts([patroniOf([patroni], { retryTimeoutSeconds })], etcd);
+    expect(found.flatMap(({ before }) => before)).toEqual(steps);
+  },
+);
+
+test('setting failsafe_mode does not clear the note for a Patroni that lacks the feature', () => {
+  expect(conflicts([patroniOf(['2.1.3'])], etcdOf('3.5.16'))).toMatchObject([
+    { id: 'noFailsafeMode', before: [expect.stringContaining('upgrade Patroni to 3.3.10, 4.0.9, 4.1.3')] },
+  ]);
+});
+
+test('JWT tokens endanger Patroni before 3.2.0, which an adoption therefore pauses', () => {
+  const jwt = etcdOf('3.5.21', { ...enabled, usesJwt: true });
+  expect(summary([patroniOf(['3.0.2'])], jwt)).toEqual(['staleJwt warning']);
+  expect(summary([patroniOf(['3.2.0'])], jwt)).toEqual([]);
+  const search = { clusters: [patroniOf(['3.0.2'])], problem: null };
+  expect(findPatroniConflicts(search, { before: jwt, after: jwt, mayAddUser: true })).toMatchObject([
+    { before: ['patronictl pause --wait db'], after: ['patronictl resume --wait db'] },
+  ]);
+});

@@ -1,7 +1,7 @@
 /** Evaluates the table of known conflicts for a cluster, or for a change to it. */
 import type { PatroniMember, PatroniSearch, RunningPatroni } from './facts.js';
-import { type EtcdChange, isFixedPatroni, type KnownConflict, knownConflicts } from './known-conflicts.js';
-import { summarizeClusters } from './patronictl.js';
+import { type EtcdChange, type KnownConflict, knownConflicts } from './known-conflicts.js';
+import { patronictlHint, runsPatronictl, summarizeClusters } from './patronictl.js';
 
 export interface PatroniConflict {
   readonly id: keyof typeof knownConflicts | 'unreadable';
@@ -18,7 +18,7 @@ export function findPatroniConflicts(search: PatroniSearch, change: EtcdChange):
   const ids = Object.keys(knownConflicts) as (keyof typeof knownConflicts)[];
   const conflicts = ids.flatMap((id): PatroniConflict[] => {
     const known: KnownConflict = knownConflicts[id];
-    const isAffected = (member: PatroniMember): boolean => !known.isFixedInPatroni || !isFixedPatroni(member);
+    const isAffected = (member: PatroniMember): boolean => known.affects?.(member) ?? true;
     const clusters = search.clusters
       .filter((cluster) => known.applies(change, cluster))
       .map((cluster) => ({ ...cluster, members: cluster.members.filter(isAffected) }))
@@ -52,10 +52,17 @@ export function findConflictsOfChange(search: PatroniSearch, change: EtcdChange)
 }
 
 /** Returns the text of a warning in a plan, without the `warning:` label. */
-export function describeConflict({ message, before, after }: PatroniConflict): string {
+export function describeConflict({
+  message,
+  before,
+  after,
+}: Pick<PatroniConflict, 'message' | 'before' | 'after'>): string {
   const section = (title: string, steps: readonly string[]): string[] =>
     steps.length === 0 ? [] : [`  ${title}:`, ...steps.map((step) => `    ${step}`)];
-  return [message, ...section('before this change', before), ...section('after it', after)].join('\n');
+  const hint = [...before, ...after].some(runsPatronictl) ? [`  ${patronictlHint}`] : [];
+  return [message, ...section('before this change', before), ...section('after it', after), ...hint].join(
+    '\n',
+  );
 }
 
 function describeCluster({ prefix, members }: RunningPatroni): string {

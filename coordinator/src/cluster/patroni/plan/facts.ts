@@ -40,6 +40,8 @@ export interface EtcdSetup {
   /** Whether the JSON gateway runs a request without a login as the server certificate's common name. */
   readonly gatewayHasIdentity: boolean;
   readonly electionTimeoutMs: number | undefined;
+  readonly memberCount: number;
+  readonly usesJwt: boolean;
 }
 
 export interface PatroniObservation {
@@ -51,7 +53,7 @@ export function etcdSetupOf(
   topology: Topology,
   { versions, authentication }: Pick<EtcdSetup, 'versions' | 'authentication'>,
 ): EtcdSetup {
-  const { install, clientCertificates, electionTimeout } = topology.etcd;
+  const { install, clientCertificates, electionTimeout, options } = topology.etcd;
   const servesHttp = nodeAddressesOf(topology).some(({ plaintextURLs }) => plaintextURLs !== undefined);
   return {
     versions,
@@ -59,5 +61,7 @@ export function etcdSetupOf(
     authentication,
     gatewayHasIdentity: clientCertificates === undefined && !servesHttp,
     electionTimeoutMs: electionTimeout,
+    memberCount: topology.nodes.length,
+    usesJwt: options?.ETCD_AUTH_TOKEN?.startsWith('jwt') === true,
   };
 }

@@ -16,14 +16,16 @@ export interface EtcdChange {
   readonly stopsMembers?: boolean;
   /** Whether members are stopped with SIGTERM, as in an adoption or the restart of a single member. */
   readonly sendsSigterm?: boolean;
+  /** An adoption can create an etcd user for the agents. */
+  readonly mayAddUser?: boolean;
 }
 
 export interface KnownConflict {
   /** A `certain` conflict demotes a primary that is not paused. A `note` is advice on Patroni's settings. */
   readonly severity: 'certain' | 'warning' | 'note';
   readonly source: string;
-  /** Set if the conflict affects only the members that are older than {@link fixedReleases}. */
-  readonly isFixedInPatroni?: true;
+  /** Defined if the conflict affects only some Patroni releases. */
+  affects?(member: PatroniMember): boolean;
   applies(change: EtcdChange, cluster: RunningPatroni): boolean;
   readonly text: string;
   /** The steps to take first. */
@@ -35,11 +37,24 @@ export interface KnownConflict {
 /** These releases log in before they list members or renew a lease, and parse the errors of etcd 3.6. */
 const fixedReleases = '3.3.9, 4.0.8 or 4.1.1';
 
-export function isFixedPatroni({ version }: PatroniMember): boolean {
+/** These releases also retry a renewal that etcd answers with "not a primary lessor" during a leader change. */
+const recommendedReleases = '3.3.10, 4.0.9, 4.1.3 or later';
+
+function predatesFixes({ version }: PatroniMember): boolean {
   const parsed = parseEtcdVersion(version ?? '');
-  if (parsed === undefined) return false;
-  if (parsed.major < 4) return isAtLeast(parsed, '3.3.9');
-  return isAtLeast(parsed, minorOf(parsed) === '4.0' ? '4.0.8' : '4.1.1');
+  if (parsed === undefined) return true;
+  if (parsed.major < 4) return !isAtLeast(parsed, '3.3.9');
+  return !isAtLeast(parsed, minorOf(parsed) === '4.0' ? '4.0.8' : '4.1.1');
+}
+
+/** Returns false if the version is unknown. */
+function isOlderThan({ version }: PatroniMember, release: `${number}.${number}.${number}`): boolean {
+  const parsed = parseEtcdVersion(version ?? '');
+  return parsed !== undefined && !isAtLeast(parsed, release);
+}
+
+function lacksFailsafe(member: PatroniMember): boolean {
+  return isOlderThan(member, '3.0.0');
 }
 
 const setCredentials = "set username and password in Patroni's etcd3 section";
@@ -48,7 +63,7 @@ export const knownConflicts = {
   renewalWithoutLogin: {
     severity: 'certain',
     source: 'https://github.com/patroni/patroni/pull/3580',
-    isFixedInPatroni: true,
+    affects: predatesFixes,
     applies: (change) => enablesAuthentication(change) && requiresLogin(change.after),
     text: `Patroni before ${fixedReleases} logs in only after a restart, and until then demotes its primary unless it is paused`,
     before: (clusters) => [...pause(clusters), onHosts(clusters, setCredentials)],
@@ -64,7 +79,7 @@ export const knownConflicts = {
     severity: 'warning',
     source: 'https://github.com/patroni/patroni/issues/2686',
     applies: (change, { members }) =>
-      enablesAuthentication(change) && (!requiresLogin(change.after) || members.every(isFixedPatroni)),
+      enablesAuthentication(change) && (!requiresLogin(change.after) || !members.some(predatesFixes)),
     text: 'Patroni demotes its primary unless it is paused or has the password of a user that may write its keys, which cannot be checked from here',
     before: (clusters) => [
       ...pause(clusters),
@@ -75,7 +90,7 @@ export const knownConflicts = {
   memberListWithoutLogin: {
     severity: 'warning',
     source: 'https://github.com/patroni/patroni/issues/3573',
-    isFixedInPatroni: true,
+    affects: predatesFixes,
     applies: ({ after }) =>
       after.authentication === 'enabled' && requiresLogin(after) && !after.gatewayHasIdentity,
     text: `Patroni before ${fixedReleases} cannot list etcd's members without use_proxies, so it cannot start again and may demote its primary when a member restarts`,
@@ -91,10 +106,10 @@ export const knownConflicts = {
   renewalWithStaleToken: {
     severity: 'warning',
     source: 'https://github.com/patroni/patroni/pull/3580',
-    isFixedInPatroni: true,
+    affects: predatesFixes,
     // Another member does not know a token that predates its restart, or that was last used there five minutes ago.
     applies: ({ after }) => after.authentication === 'enabled' && requiresLogin(after),
-    text: `with authentication on this etcd release, an unpaused Patroni can demote its primary whenever its etcd member stops or fails; upgrade it to ${fixedReleases}`,
+    text: `with authentication on this etcd release, an unpaused Patroni can demote its primary whenever its etcd member stops or fails; upgrade it to ${recommendedReleases}`,
     before: (clusters, { stopsMembers }) => (stopsMembers ? pause(clusters) : []),
     after: (clusters, { stopsMembers }) =>
       stopsMembers ? patronictlCommands('resume --wait', prefixesOf(clusters)) : [],
@@ -110,7 +125,7 @@ export const knownConflicts = {
   loginWhileDisabled: {
     severity: 'warning',
     source: 'https://github.com/patroni/patroni/issues/3525',
-    isFixedInPatroni: true,
+    affects: predatesFixes,
     // Without users, Patroni rarely has a password. That is worth a warning only when the conflict is new.
     applies: ({ before, after }) =>
       hasNewErrorFormat(after) &&
@@ -124,6 +139,16 @@ export const knownConflicts = {
         "remove any username and password from Patroni's etcd3 section; no restart is needed",
       ),
     ],
+  },
+  staleJwt: {
+    severity: 'warning',
+    source: 'https://github.com/patroni/patroni/pull/2911',
+    affects: (member) => isOlderThan(member, '3.2.0'),
+    applies: ({ after }) => after.authentication === 'enabled' && after.usesJwt,
+    text: `with JWT tokens, an unpaused Patroni before 3.2.0 demotes its primary when any etcd user or role changes; upgrade it to ${recommendedReleases}`,
+    before: (clusters, { mayAddUser }) => (mayAddUser ? pause(clusters) : []),
+    after: (clusters, { mayAddUser }) =>
+      mayAddUser ? patronictlCommands('resume --wait', prefixesOf(clusters)) : [],
   },
   abortedRenewal: {
     severity: 'warning',
@@ -150,6 +175,15 @@ export const knownConflicts = {
       return editConfig(clusters, `--set ttl=${ttl} --set retry_timeout=${retry}`);
     },
   },
+  failsafeBypassed: {
+    severity: 'note',
+    source: 'https://github.com/patroni/patroni/issues/3572',
+    affects: (member) => predatesFixes(member) && !lacksFailsafe(member),
+    applies: ({ after }, { hasFailsafeMode, retryTimeoutSeconds }) =>
+      hasFailsafeMode && hasNewErrorFormat(after) && retryTimeoutSeconds > retrySecondsMax(after),
+    text: `with this long a retry_timeout, Patroni before ${fixedReleases} demotes its primary despite failsafe_mode when etcd loses its quorum; upgrade it to ${recommendedReleases}, or lower the timeout`,
+    before: (clusters, { after }) => editConfig(clusters, `--set retry_timeout=${retrySecondsMax(after)}`),
+  },
   paused: {
     severity: 'note',
     source: 'https://patroni.readthedocs.io/en/latest/pause.html',
@@ -161,9 +195,16 @@ export const knownConflicts = {
   noFailsafeMode: {
     severity: 'note',
     source: 'https://patroni.readthedocs.io/en/latest/dcs_failsafe_mode.html',
-    applies: (_, { hasFailsafeMode }) => !hasFailsafeMode,
+    applies: (_, { hasFailsafeMode, members }) => !hasFailsafeMode || members.some(lacksFailsafe),
     text: 'without failsafe_mode, which needs Patroni 3.0 or later, an etcd outage demotes the primary',
-    before: (clusters) => editConfig(clusters, '--set failsafe_mode=true'),
+    before(clusters) {
+      const outdated = clusters.filter(({ members }) => members.some(lacksFailsafe));
+      const disabled = clusters.filter(({ hasFailsafeMode }) => !hasFailsafeMode);
+      return [
+        ...(outdated.length > 0 ? [onHosts(outdated, `upgrade Patroni to ${recommendedReleases}`)] : []),
+        ...editConfig(disabled, '--set failsafe_mode=true'),
+      ];
+    },
   },
 } as const satisfies Record<string, KnownConflict>;
 
@@ -179,6 +220,14 @@ function requiresLogin({ versions }: EtcdSetup): boolean {
 /** Debian builds etcd 3.5 with the JSON gateway of 3.6. */
 function hasNewErrorFormat({ versions, mayBePackaged }: EtcdSetup): boolean {
   return versions.some((version) => isAtLeast(version, mayBePackaged ? '3.5.0' : '3.6.0'));
+}
+
+/**
+ * Patroni divides retry_timeout among at least three members. If one request outlasts etcd's own timeout of 5 s plus two
+ * election timeouts, etcd answers with an error that older releases cannot parse.
+ */
+function retrySecondsMax({ memberCount, electionTimeoutMs = 1_000 }: EtcdSetup): number {
+  return Math.ceil((Math.max(3, memberCount) * (5_000 + 2 * electionTimeoutMs)) / 1_000) - 1;
 }
 
 function onHosts(clusters: readonly RunningPatroni[], task: string): string {

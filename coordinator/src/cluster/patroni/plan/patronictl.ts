@@ -6,6 +6,19 @@ export const listedClustersMax = 3;
 
 const defaultNamespace = '/service/';
 
+/** patronictl fails without a configuration file. */
+export const patronictlHint =
+  "run patronictl on a database host, with PATRONICTL_CONFIG_FILE set to Patroni's file, such as /etc/patroni/config.yml";
+
+/** Starts the steps with {@link patronictlHint} as a shell comment if they need it. */
+export function withPatronictlHint(steps: readonly string[]): string[] {
+  return steps.some(runsPatronictl) ? [`# ${patronictlHint}`, ...steps] : [...steps];
+}
+
+export function runsPatronictl(step: string): boolean {
+  return step.includes('patronictl ');
+}
+
 /** With Citus, the prefix ends with a group number. */
 export function parsePatroniPrefix(prefix: string): { namespace: string; scope: string; group?: string } {
   const parts = prefix.split('/').filter((part) => part !== '');

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseTopology } from '../../../store/topology/read.js';
 import { inspectedLayouts, inspectionOfLayout } from '../../../testing/inspected-layouts.js';
+import { requireAdoptableMembers } from '../take/plan/refuse-take.js';
 import { draftTopology } from './plan/draft-topology.js';
 import type { EtcdFacts, InspectionFacts } from './plan/facts.js';
 import { planInspection } from './plan/plan-inspection.js';
@@ -70,6 +71,23 @@ describe('inspecting common etcd installations', () => {
       expect(findings.find(({ id }) => id === 'openAccess')?.fix).toContain('Give the clients certificates');
     },
   );
+
+  it.each([
+    [['1', '2', '3'], 1, true],
+    [['1', '1', undefined], 1, false],
+    [['1', '2', '3'], 3, false],
+  ])('endpoints with the start times %j and %i members are separate servers: %s', (times, count, isFound) => {
+    const found = inspectionOfLayout(inspectedLayouts.debian);
+    const { memberId } = found.endpoints[0]!;
+    const endpoints = times.map((startTime, at) => ({ ...found.endpoints[at]!, memberId, startTime }));
+    const facts = { ...found, endpoints, members: found.members.slice(0, count), hosts: [] };
+    const finding = planInspection(facts).findings.find(({ id }) => id === 'separateServers');
+    expect(finding?.severity).toBe(isFound ? 'critical' : undefined);
+    if (isFound)
+      expect(() => requireAdoptableMembers(facts, [])).toThrow(
+        expect.objectContaining({ parts: expect.objectContaining({ where: [finding!.message] }) }),
+      );
+  });
 
   it('the draft topology keeps timings, quota, options and certificate names, and lists the settings that it omits', () => {
     const runbook = written(inspectionOfLayout(inspectedLayouts.runbook));

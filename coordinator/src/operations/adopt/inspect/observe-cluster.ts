@@ -21,6 +21,7 @@ import { type ForeignConnection, normalizeEndpoint } from '../connect/connection
 import { summarizeCertificate } from './certificate-facts.js';
 import type { ClusterFacts, EndpointFacts, TlsPortFacts } from './plan/facts.js';
 import { isLocalOnlyUrl, parseHostPort } from './plan/match-members.js';
+import { startTimeIn } from './plan/separate-servers.js';
 
 /** Throws Failure if no given endpoint returns the member list, or if the password is wrong. */
 export async function observeCluster(
@@ -259,6 +260,7 @@ async function observeEndpoint(
     isHealthy,
     error: error === undefined ? null : { kind: error.kind, reason: error.reason },
     quotaBytes: Math.max(0, Number(/^etcd_server_quota_backend_bytes (\S+)$/m.exec(metrics)?.[1])) || null,
+    startTime: startTimeIn(metrics),
     compactions: Number(
       /^etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds_count (\S+)$/m.exec(metrics)?.[1] ??
         0,

@@ -1,6 +1,14 @@
 /** Compares two key-value stores at fixed revisions, holding one page of each in memory. */
 
-import { type ForeignEtcdClient, prefixRange, type RangePage, walkKeys } from '@etcd-agent/etcd';
+import {
+  decodeLatin1,
+  type ForeignEtcdClient,
+  formatKey,
+  patroniPrefix,
+  prefixRange,
+  type RangePage,
+  walkKeys,
+} from '@etcd-agent/etcd';
 import type { PhaseReporter } from '../../../base/progress.js';
 
 export type KeyReader = Pick<ForeignEtcdClient, 'range'>;
@@ -23,6 +31,8 @@ export interface KeyspaceComparison {
   readonly keys: number;
   /** The number of keys that are attached to a lease. */
   readonly leasedKeys: number;
+  /** The printable prefixes of the Patroni clusters in the source, whether or not they are running. */
+  readonly patroniPrefixes: readonly string[];
   readonly differences: number;
   /** Descriptions of the first differences. They never contain values. */
   readonly examples: readonly string[];
@@ -42,10 +52,17 @@ export async function compareKeys(
   target: KeySpace,
   report: PhaseReporter,
 ): Promise<KeyspaceComparison> {
-  const found = { keys: 0, leasedKeys: 0, differences: 0, examples: [] as string[] };
+  const found = {
+    keys: 0,
+    leasedKeys: 0,
+    patroniPrefixes: [] as string[],
+    differences: 0,
+    examples: [] as string[],
+  };
   for await (const pair of joinKeyspaces(source, target)) {
     if (++found.keys % keysPerReport === 0) report.note(`${found.keys} keys`);
     if ((pair.left?.lease ?? '0') !== '0') found.leasedKeys += 1;
+    if (pair.left !== undefined) found.patroniPrefixes.push(...patroniPrefixesOf(pair.left));
     const difference = keyPairDifference(pair);
     if (difference !== undefined && ++found.differences <= examplesMax)
       found.examples.push(`${printableKey(pair)}: ${difference}`);
@@ -82,6 +99,12 @@ export function printableKey({ left, right }: KeyPair): string {
   return Buffer.from((left ?? right)!.key)
     .toString('latin1', 0, 200)
     .replace(/[^ -[\]-~]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);
+}
+
+function patroniPrefixesOf({ key, value }: StoredKey): string[] {
+  const name = decodeLatin1(key);
+  const prefix = name.endsWith('/initialize') ? patroniPrefix(name, decodeLatin1(value)) : undefined;
+  return prefix === undefined ? [] : [formatKey(Buffer.from(prefix, 'latin1'))];
 }
 
 async function* scan({ reader, revision }: KeySpace): AsyncGenerator<StoredKey, undefined> {

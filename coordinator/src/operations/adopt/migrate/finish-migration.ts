@@ -18,6 +18,7 @@ import type { AuditedSteps } from '../../runner/change.js';
 import { openForeignClient } from '../connect/client.js';
 import type { ForeignConnection } from '../connect/connection.js';
 import { compareKeys, type KeyspaceComparison } from './compare-keys.js';
+import { pauseBeforeStopAdvice } from './plan/move-patroni.js';
 import type { CertificateReuse } from './plan/plan-migration.js';
 import { changesSinceRevision, sourceReadMsMax } from './source.js';
 import { testSourceCertificates } from './target.js';
@@ -117,6 +118,6 @@ async function compare(
 function migrationInvalidAdvice(): Remedy {
   return {
     cause: 'the target now has the data of the snapshot; do not point applications at it',
-    next: `stop every writer, then: ${rerunCommandWithFlag('--replace')}\nor roll back: ${coordinator()} restore undo`,
+    next: `${pauseBeforeStopAdvice}\nstop every writer, then: ${rerunCommandWithFlag('--replace')}\nor roll back: ${coordinator()} restore undo`,
   };
 }

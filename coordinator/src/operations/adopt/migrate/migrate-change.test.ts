@@ -9,6 +9,7 @@ import { certifiedCluster, unauditedSteps } from '../../../testing/certified-clu
 import { fakeConnections } from '../../../testing/fake-agents.js';
 import { FakeKeyspace } from '../../../testing/fake-keyspace.js';
 import { failingCall } from '../../../testing/fake-node.js';
+import { patroniRegistration } from '../../../testing/patroni.js';
 import * as saveSnapshotModule from '../../backup/snapshots/save-snapshot.js';
 import type { OpenSnapshot } from '../../recovery/from-snapshot/pipeline/open-snapshot.js';
 import * as openSnapshotModule from '../../recovery/from-snapshot/pipeline/open-snapshot.js';
@@ -108,6 +109,58 @@ it("a dry run tolerates writers, and keeps another migration's download", async 
   await state.write('', 'migrate-other.snapshot.db');
   await outline(change);
   expect(await state.names()).toContain('migrate-other.snapshot.db');
+});
+
+function runPatroni({ source, peer }: World, config: object): void {
+  for (const { keys } of [source, peer]) {
+    keys.put({ '/service/db/config': JSON.stringify(config) });
+    keys.put({ '/service/db/members/pg0': patroniRegistration('4.1.6') }, '7');
+  }
+}
+
+it('an idle Patroni on the source must be paused before it is stopped', async () => {
+  const world = await setUp();
+  runPatroni(world, {});
+  await expect(world.migrate()).rejects.toMatchObject({
+    parts: {
+      exit: 'refused',
+      next: expect.stringMatching(/PATRONICTL_CONFIG_FILE.*\npatronictl pause --wait db\n.*stop patroni/),
+    },
+  });
+  runPatroni(world, { pause: true });
+  await world.outline(world.change);
+});
+
+it('a dry run prints the steps that move Patroni', async () => {
+  const world = await setUp({ dryRun: true });
+  runPatroni(world, {});
+  const { change } = world;
+  expect(change.plan(await change.observe({} as never)).warnings[0]).toMatch(
+    /pause --wait db[\s\S]*stop patroni[\s\S]*--for patroni[\s\S]*start patroni[\s\S]*resume --wait db[\s\S]*PATRONICTL_CONFIG_FILE/,
+  );
+});
+
+it('the result names a Patroni cluster whose leases have expired', async () => {
+  const { migrate, source, peer, target, hooks, snapshot } = await setUp();
+  for (const { keys } of [source, peer]) keys.put({ '/pg/db/initialize': '7312345678901234567' });
+  snapshot.backend.revision = source.keys.revision;
+  hooks.afterRestore = () => {
+    target.keys = source.keys;
+  };
+  expect((await migrate()).comparison.patroniPrefixes).toEqual(['/pg/db/']);
+});
+
+it('two URLs of one server are accepted, but not two servers with the same IDs', async () => {
+  const { outline, change, source, peer } = await setUp();
+  source.isAlone = true;
+  let peerStart = 1;
+  vi.spyOn(clientModule, 'httpGetForeignEndpoint').mockImplementation(
+    async (url) =>
+      ({ body: `process_start_time_seconds ${url.startsWith(peer.endpoint) ? peerStart : 1}\n` }) as never,
+  );
+  await outline(change);
+  peerStart = 2;
+  await expect(outline(change)).rejects.toThrow('separate single-member clusters');
 });
 
 it('downloads no snapshot if a client writes while the source is being watched', async () => {

@@ -5,7 +5,9 @@ import { systemClock } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { durationText } from '../../../base/durations.js';
-import { patronictlCommand } from '../../../cluster/patroni/plan/patronictl.js';
+import { authenticationOf } from '../../../cluster/patroni/observe-patroni.js';
+import { etcdSetupOf, type PatroniSearch } from '../../../cluster/patroni/plan/facts.js';
+import { patronictlCommand, patronictlHint } from '../../../cluster/patroni/plan/patronictl.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { saveMigration } from '../../../store/state/migration-record.js';
@@ -24,6 +26,7 @@ import {
   finishMigrationSteps,
   type MigrationResult,
 } from './finish-migration.js';
+import { sourcePatroniWarnings } from './plan/move-patroni.js';
 import {
   type CertificateReuse,
   keyCountText,
@@ -40,6 +43,7 @@ import {
   downloadSourceSnapshot,
   observeMigrationSource,
   removeSnapshotDownloads,
+  searchSourcePatroni,
 } from './source.js';
 import { agentsWithoutCertificate, observeMigrationTarget, testSourceCertificates } from './target.js';
 
@@ -57,6 +61,7 @@ export interface ObservedMigration {
   readonly source: MigrationSourceFacts;
   readonly target: MigrationTargetFacts;
   readonly changes: MigrationSourceChanges;
+  readonly patroni: PatroniSearch;
   readonly certificates: CertificateReuse;
   readonly withoutCertificate: readonly string[];
   readonly restore: RestoreObservation;
@@ -66,6 +71,7 @@ export interface ObservedMigration {
 export class MigrateChange implements Change<ObservedMigration, RestorePlan, MigrationResult> {
   readonly action = loggedActions.migrate;
   readonly interruptsMembers = true;
+  readonly patroniCheck = 'own';
   readonly excludesMaintenance = true;
   readonly duringAdoption = 'refused';
   readonly audit = auditMigration;
@@ -95,11 +101,12 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
         ? await agentsWithoutCertificate(restore.connections)
         : [],
       changes: await changesSinceRevision(connection, this.taken.since),
+      patroni: await searchSourcePatroni(connection),
     };
   }
 
-  plan({ source, target, changes, restore, withoutCertificate }: ObservedMigration): RestorePlan {
-    if (!this.request.dryRun) requireWritesStopped(changes);
+  plan({ source, target, changes, patroni, restore, withoutCertificate }: ObservedMigration): RestorePlan {
+    if (!this.request.dryRun) requireWritesStopped(changes, patroni);
     requireNoAuthLockout(restore.auth.snapshot, restore.etcd.version, withoutCertificate, source);
     // Omit the restore's warning that the snapshot is from another cluster.
     const plan = this.taken!.change.plan({ ...restore, tested: { ...restore.tested, warnings: [] } });
@@ -110,8 +117,12 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
       )
       .map(
         ({ prefix }) =>
-          `Patroni cluster ${prefix} uses the target and loses its leader key, which can promote a replica; first run ${patronictlCommand('pause --wait', prefix)} and stop Patroni`,
+          `Patroni cluster ${prefix} uses the target and loses its leader key, which can promote a replica; first run ${patronictlCommand('pause --wait', prefix)} and stop Patroni; ${patronictlHint}`,
       );
+    const targetSetup = etcdSetupOf(restore.cluster.topology, {
+      versions: [restore.etcd.version],
+      authentication: authenticationOf(restore.auth.snapshot),
+    });
     const writers =
       changes.kind === 'writing'
         ? [`clients are writing to the source (${changes.evidence}); stop them before you migrate`]
@@ -123,6 +134,7 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
           ? []
           : [`${target.name} has ${keyCountText(target.keys)}, which will be moved aside`],
       warnings: [
+        ...sourcePatroniWarnings(patroni, targetSetup),
         ...writers,
         ...v2KeyWarnings(source),
         ...plan.warnings,
@@ -175,7 +187,8 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
     const { source, dryRun, settleMs, timeoutMs } = this.request;
     await progress.phase(`Watch the source for writes for ${durationText(settleMs)}`, async () => {
       await systemClock.sleep(settleMs);
-      if (!dryRun) requireWritesStopped(await changesSinceRevision(source, since));
+      if (!dryRun)
+        requireWritesStopped(await changesSinceRevision(source, since), await searchSourcePatroni(source));
     });
     if (!dryRun) await removeSnapshotDownloads(state);
     const snapshot = await progress.phase('Save a snapshot of the source', async (report) => {

@@ -48,6 +48,7 @@ export function resumeMigration(
   return {
     action: loggedActions.migrate,
     interruptsMembers: true,
+    patroniCheck: 'own',
     excludesMaintenance: true,
     duringAdoption: 'refused',
     async observe(scope) {

@@ -9,12 +9,16 @@ import { rerunAdvice } from '../../../base/advice/retry.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import { type PhaseReporter, throttleByPercent } from '../../../base/progress.js';
+import { LiveKeyReader } from '../../../cluster/members/live-key-reader.js';
+import { findPatroniClusters } from '../../../cluster/patroni/find-patroni.js';
+import type { PatroniSearch } from '../../../cluster/patroni/plan/facts.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { downloadSnapshot } from '../../backup/snapshots/save-snapshot.js';
-import { openForeignClient, readV2Store } from '../connect/client.js';
+import { httpGetForeignEndpoint, openForeignClient, readV2Store } from '../connect/client.js';
 import type { ForeignConnection } from '../connect/connection.js';
+import { describeSeparateServers, startTimeIn } from '../inspect/plan/separate-servers.js';
 import { joinKeyspaces, type KeyReader, keyPairDifference, printableKey } from './compare-keys.js';
 import type { MigrationSourceChanges, MigrationSourceFacts } from './plan/plan-migration.js';
 
@@ -61,6 +65,7 @@ export async function observeMigrationSource(
       where: members.map(({ endpoint, clusterId }) => `${endpoint}: cluster ${clusterId}`),
       ...refusalAdvice.sourcesDiffer(),
     });
+  if (members.length > 1) await refuseSeparateServers(source);
   const { endpoint, clusterId, dbSizeBytes, alarms, version: text } = members[0]!;
   const version = parseEtcdVersion(text);
   if (version === undefined)
@@ -85,6 +90,11 @@ export async function observeMigrationSource(
     counts,
     v2Keys: v2.kind === 'served' ? v2.keys : v2.kind === 'disabled' ? 0 : 'unknown',
   };
+}
+
+/** A failed read is part of the result. */
+export function searchSourcePatroni(source: ForeignConnection): Promise<PatroniSearch> {
+  return withSource(source, (client) => findPatroniClusters(LiveKeyReader.over(client)));
 }
 
 /** Reports what has changed on the source since `revision`. */
@@ -130,6 +140,24 @@ export async function downloadSourceSnapshot(
 export async function removeSnapshotDownloads(state: StateDir): Promise<void> {
   for (const name of await state.names())
     if (/^\.?migrate-.+\.snapshot\.db/.test(name)) await state.remove(name);
+}
+
+async function refuseSeparateServers(source: ForeignConnection): Promise<void> {
+  const { members } = await withSource(source, (client) => client.memberList());
+  if (members.length > 1) return;
+  const identify = (url: string) =>
+    httpGetForeignEndpoint(`${url}/metrics`, source, healthMsMax).then(
+      ({ body }) => ({ url, startTime: startTimeIn(body) }),
+      () => ({ url }),
+    );
+  const what = describeSeparateServers(await Promise.all(source.endpoints.map(identify)), members.length);
+  if (what === undefined) return;
+  throw new Failure({
+    exit: 'refused',
+    what,
+    cause: 'they were started with the same peer URL and do not replicate, and a migration copies only one',
+    next: 'decide which server has the correct data, and list only that server in --endpoints',
+  });
 }
 
 /** Runs `read` on a new connection, by default to the first endpoint. Converts an EtcdError to a Failure. */

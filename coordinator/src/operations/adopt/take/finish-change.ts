@@ -37,6 +37,7 @@ export function finishAdoptionChange({
   return {
     action: 'adopt finish',
     interruptsMembers: true,
+    patroniCheck: 'notNeeded',
     affectsDependents: false,
     excludesMaintenance: true,
     duringAdoption: 'allowed',

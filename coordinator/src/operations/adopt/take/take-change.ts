@@ -55,6 +55,7 @@ export function takeoverChange(
   return {
     action: 'adopt take',
     interruptsMembers: true,
+    patroniCheck: 'own',
     excludesMaintenance: true,
     duringAdoption: 'allowed',
     observe: (scope) =>

@@ -1,6 +1,10 @@
 import { systemClock } from '@etcd-agent/platform';
 import { expect, it, vi } from 'vitest';
+import { LiveKeyReader } from '../../../cluster/members/live-key-reader.js';
+import * as findPatroniModule from '../../../cluster/patroni/find-patroni.js';
 import { readStateFiles } from '../../../store/state/state-files.js';
+import { patroniOf } from '../../../testing/patroni.js';
+import { runChange } from '../../runner/run-change.js';
 import { type AdoptionWorld, adoptionWorld, allNodes } from './testing/adoption.js';
 import { undoAdoptionChange } from './undo-change.js';
 
@@ -36,6 +40,15 @@ it('restores only the requested node, after its agent has finished a switch', as
     ['n0', 'n2'],
     ['n0', 'n2'],
   ]);
+});
+
+it('warns that stopping an older etcd can demote a Patroni primary', async () => {
+  const world = await adoptionWorld(allNodes);
+  vi.spyOn(LiveKeyReader, 'open').mockResolvedValue(LiveKeyReader.withoutQuorum());
+  const clusters = [patroniOf(['4.1.6'])];
+  vi.spyOn(findPatroniModule, 'findPatroniClusters').mockResolvedValue({ clusters, problem: null });
+  const { warnings } = await runChange(world.context, change(world), { dryRun: true });
+  expect(warnings.join()).toMatch(/aborts requests[\s\S]*patronictl pause --wait db/);
 });
 
 it('stops if a restored member does not recover', async () => {

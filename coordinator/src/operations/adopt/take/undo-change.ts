@@ -50,6 +50,7 @@ export function undoAdoptionChange(
   return {
     action: 'adopt undo',
     interruptsMembers: true,
+    patroniCheck: 'sigterm',
     excludesMaintenance: true,
     duringAdoption: 'allowed',
     observe: (scope) => observe(context.stateDir, order, scope),

@@ -1,5 +1,5 @@
 /** A member as adoption and migration see it, through the credentials that the operator passed. */
-import { EtcdError, type EtcdErrorKind, type ForeignEtcdClient } from '@etcd-agent/etcd';
+import { EtcdError, type EtcdErrorKind, type ForeignEtcdClient, prefixRange } from '@etcd-agent/etcd';
 import { vi } from 'vitest';
 import { FakeKeyspace } from '../../../testing/fake-keyspace.js';
 import * as clientModule from '../connect/client.js';
@@ -8,6 +8,8 @@ export class ForeignMember {
   keys = new FakeKeyspace({ a: '1' });
   error: EtcdErrorKind | undefined;
   hash = 1;
+  /** If true, its member list has no other member. */
+  isAlone = false;
   compactRevision = '0';
   alarms: { type: string }[] = [];
   status = { memberId: '1', leader: '1', clusterId: 'source', version: '3.5.16', dbSizeBytes: 1 };
@@ -33,10 +35,21 @@ export function serveForeignMembers(members: readonly ForeignMember[]): void {
         const keys = page.keys.map(({ key, value }) => ({ key, bytes: Buffer.concat([key, value]) }));
         return respond({ ...page, keys });
       },
+      read: member.keys.client.read,
+      async *listLeases() {
+        const { keys } = await member.keys.page(prefixRange(new Uint8Array()));
+        yield* keys
+          .filter(({ lease }) => lease !== '0')
+          .map(({ key, lease }) => ({ id: lease, keys: [key] }));
+      },
       hashKV: () => respond({ hash: member.hash, compactRevision: member.compactRevision }),
       memberList: () =>
         respond({
-          members: members.map(({ status }) => ({ id: status.memberId, role: 'voter', started: true })),
+          members: (member.isAlone ? [member] : members).map(({ status }) => ({
+            id: status.memberId,
+            role: 'voter',
+            started: true,
+          })),
         }),
       alarms: async () => member.alarms,
       async moveLeader(id: string) {

@@ -100,6 +100,7 @@ export function applyChange(
   const change: ApplyChange = {
     action: loggedActions.apply,
     interruptsMembers: true,
+    patroniCheck: 'own',
     excludesMaintenance: true,
     respectsDrain: true,
     duringAdoption: 'refused',

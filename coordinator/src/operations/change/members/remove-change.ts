@@ -39,7 +39,6 @@ export function removeMemberChange(
   return {
     action: 'member remove',
     interruptsMembers: true,
-    warnsAboutPatroni: true,
     excludesMaintenance: false,
     duringAdoption: 'refused',
     async observe(scope) {

@@ -66,7 +66,6 @@ export function replaceMemberChange(
   return {
     action: 'member replace',
     interruptsMembers: true,
-    warnsAboutPatroni: true,
     excludesMaintenance: false,
     duringAdoption: 'refused',
     urgent: true,

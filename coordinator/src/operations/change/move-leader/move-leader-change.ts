@@ -34,6 +34,7 @@ export function moveLeaderChange(
   return {
     action: 'member move-leader',
     interruptsMembers: true,
+    patroniCheck: 'notNeeded',
     affectsDependents: false,
     excludesMaintenance: true,
     respectsDrain: 'ofItsNodes',

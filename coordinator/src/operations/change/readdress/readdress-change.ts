@@ -59,6 +59,7 @@ export function readdressChange(
   return {
     action: loggedActions.apply,
     interruptsMembers: true,
+    patroniCheck: 'notNeeded',
     excludesMaintenance: true,
     duringAdoption: 'refused',
     observe: (scope) =>

@@ -30,7 +30,6 @@ export function restartChange(
   return {
     action: 'restart',
     interruptsMembers: true,
-    warnsAboutPatroni: true,
     excludesMaintenance: true,
     respectsDrain: true,
     duringAdoption: 'onceTaken',

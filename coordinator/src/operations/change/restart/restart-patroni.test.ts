@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { patronictlHint } from '../../../cluster/patroni/plan/patronictl.js';
 import { patroniRegistration } from '../../../testing/patroni.js';
 import { type RunningCluster, runningCluster } from '../../../testing/running-cluster.js';
 import { restartChange } from './restart-change.js';
@@ -53,6 +54,7 @@ test.each(['10.0.0.11:5432', '192.0.2.11', '[2001:db8::11]:5432', 'DB.example', 
         'warning: n1 runs pg0, the primary of Patroni cluster /service/db/; rebooting it causes a failover',
         '  switch over to pg1 first:',
         '    patronictl switchover db --candidate pg1',
+        `  ${patronictlHint}`,
       ].join('\n'),
     ]);
   },
@@ -71,7 +73,7 @@ test("a restart of etcd on the primary's host causes no failover", async () => {
 
 test("if every replica's host reboots too, the switchover comes between two reboots", async () => {
   expect((await warningsOf(await withPatroni('10.0.0.11', '10.0.0.12', '10.0.0.10'), [])).join()).toMatch(
-    /restart n0 n2 --reboot\n +patronictl switchover db\n.* restart n1 --reboot$/,
+    /restart n0 n2 --reboot\n +patronictl switchover db\n.* restart n1 --reboot$/m,
   );
 });
 

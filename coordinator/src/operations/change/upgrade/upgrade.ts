@@ -48,6 +48,7 @@ export function upgradeChange(
   return {
     action: loggedActions.upgrade,
     interruptsMembers: true,
+    patroniCheck: 'own',
     excludesMaintenance: true,
     respectsDrain: true,
     duringAdoption: 'refused',

@@ -39,7 +39,6 @@ export function defragChange(
   return {
     action: 'defrag',
     interruptsMembers: true,
-    warnsAboutPatroni: true,
     affectsDependents: false,
     excludesMaintenance: true,
     respectsDrain: true,

@@ -67,6 +67,7 @@ const refused = 'cannot start the restore';
 export class RestoreChange implements Change<RestoreObservation, RestorePlan, ClusterOperationResult> {
   readonly action = loggedActions.restore;
   readonly interruptsMembers = true;
+  readonly patroniCheck = 'own';
   readonly excludesMaintenance = true;
   readonly duringAdoption = 'refused';
   readonly audit: (result: ClusterOperationResult) => ReturnType<typeof operationAuditDetails> =

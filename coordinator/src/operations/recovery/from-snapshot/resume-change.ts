@@ -35,6 +35,7 @@ export function resumeRestoreChange(
   return {
     action,
     interruptsMembers: true,
+    patroniCheck: 'own',
     excludesMaintenance: true,
     duringAdoption: 'refused',
     async observe(scope) {

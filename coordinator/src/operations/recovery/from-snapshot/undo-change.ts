@@ -67,6 +67,7 @@ export function undoRestoreChange(
   return {
     action: loggedActions.restoreUndo,
     interruptsMembers: true,
+    patroniCheck: 'own',
     excludesMaintenance: true,
     duringAdoption: 'refused',
     async observe(scope) {

@@ -77,7 +77,6 @@ interface Rotated {
 export class CaRotationChange implements Change<Observed, CaRotationPlan, Rotated> {
   readonly action: string;
   readonly interruptsMembers = true;
-  readonly warnsAboutPatroni = true;
   readonly excludesMaintenance = true;
   readonly respectsDrain = true;
   readonly duringAdoption = 'refused';

@@ -53,6 +53,7 @@ export function bootstrap(
   const change: Change<BootstrapObservation, Plan, Result> = {
     action: loggedActions.bootstrap,
     interruptsMembers: true,
+    patroniCheck: 'notNeeded',
     affectsDependents: request.reset,
     excludesMaintenance: false,
     duringAdoption: 'refused',

@@ -33,7 +33,7 @@ export interface RecoveredBuckets {
 }
 
 const authAdvice =
-  'so authentication is OFF in the result; before you start the clients, recreate them and run "etcdctl auth enable"';
+  'so authentication is OFF in the result; before you start the clients, recreate them and run "etcdctl auth enable", which can demote the primary of a running Patroni; on a managed cluster, "coordinator auth enable" checks for that';
 
 /** Returns the best list first. Committed lists are preferred, because a free page can be from before a restore. */
 export async function readBucketLists(pages: PageIndex): Promise<BucketList[]> {

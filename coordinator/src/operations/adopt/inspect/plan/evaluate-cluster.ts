@@ -19,6 +19,7 @@ import {
   parseHostPort,
   urlAuthority,
 } from './match-members.js';
+import { describeSeparateServers } from './separate-servers.js';
 
 type Members = readonly MatchedMember[];
 
@@ -62,6 +63,9 @@ export function* evaluateCluster(facts: InspectionFacts, members: Members): Gene
     else if (clusterId === null && (node === undefined ? isGiven : node.endpoint !== undefined))
       yield inspectionFinding('endpointUnusable', node?.label ?? null, `${url}: ${error?.reason}`);
   }
+  const own = facts.endpoints.filter(({ clusterId }) => clusterId === facts.clusterId);
+  const separate = describeSeparateServers(own, members.length);
+  if (separate !== undefined) yield inspectionFinding('separateServers', null, separate);
   yield* alarms(facts, members);
   yield* history(facts, members);
   if (facts.v2.keys) yield inspectionFinding('v2Keys', null, `the number of v2 keys is ${facts.v2.keys}`);

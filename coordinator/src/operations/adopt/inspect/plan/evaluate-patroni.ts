@@ -2,6 +2,7 @@
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import { findPatroniConflicts } from '../../../../cluster/patroni/plan/conflicts.js';
 import type { EtcdChange } from '../../../../cluster/patroni/plan/known-conflicts.js';
+import { withPatronictlHint } from '../../../../cluster/patroni/plan/patronictl.js';
 import type { InspectionFacts } from './facts.js';
 import { type InspectionFinding, inspectionFinding } from './finding-catalog.js';
 import { etcdSettingValue, type MatchedMember } from './match-members.js';
@@ -23,7 +24,7 @@ export function evaluatePatroni(
         before.length > 0 && after.length > 0
           ? [...before, 'adopt the cluster', ...after]
           : [...before, ...after];
-      return { ...finding, fix: steps.join('\n') || null };
+      return { ...finding, fix: withPatronictlHint(steps).join('\n') || null };
     },
   );
 }
@@ -48,6 +49,8 @@ export function adoptionAsChange(
     authentication: authentication === 'disabled' ? ('unused' as const) : authentication,
     gatewayHasIdentity: identifiesClients && clientURLs.every((url) => url.startsWith('https:')),
     electionTimeoutMs: Number(etcdSettingValue(agentView, 'ETCD_ELECTION_TIMEOUT')) || undefined,
+    memberCount: members.length,
+    usesJwt: etcdSettingValue(agentView, 'ETCD_AUTH_TOKEN')?.startsWith('jwt') === true,
   };
-  return { before: etcd, after: etcd, stopsMembers: true, sendsSigterm: true };
+  return { before: etcd, after: etcd, stopsMembers: true, sendsSigterm: true, mayAddUser: true };
 }

@@ -40,6 +40,8 @@ export interface EndpointFacts {
   readonly quotaBytes: number | null;
   /** The number of compactions since etcd started. */
   readonly compactions?: number;
+  /** The value of `process_start_time_seconds`. */
+  readonly startTime?: string | undefined;
 }
 
 export interface ClusterFacts {

@@ -36,6 +36,11 @@ const catalog = {
     'Clients that use both clusters read and write two different data sets.',
     'Remove the URL from the client configuration, and back up both clusters before changing either.',
   ],
+  separateServers: [
+    'critical',
+    'The servers do not replicate, so each has its own data. They were started with the same peer URL, usually the default.',
+    'Back up each server, decide which has the correct data, and point the clients and --endpoints only at that one.',
+  ],
   learner: [
     'warning',
     'A learner does not vote or serve ordinary requests.',

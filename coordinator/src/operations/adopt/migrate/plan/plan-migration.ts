@@ -17,6 +17,9 @@ import { coordinator, rerunCommandWithFlag } from '../../../../base/advice/sugge
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
 import { authDivergenceWarning } from '../../../../cluster/auth/plan/authentication.js';
+import type { PatroniSearch } from '../../../../cluster/patroni/plan/facts.js';
+import { summarizeClusters, withPatronictlHint } from '../../../../cluster/patroni/plan/patronictl.js';
+import { pauseBeforeStopAdvice, stopPatroniSteps } from './move-patroni.js';
 
 export interface MigrationSourceFacts {
   readonly endpoint: string;
@@ -98,14 +101,33 @@ export function requireMigratable(
   });
 }
 
-export function requireWritesStopped(changes: MigrationSourceChanges): void {
-  if (changes.kind === 'stopped') return;
-  const what = 'clients are still writing to the source';
+/**
+ * An idle Patroni only renews its lease, which is not a write. It must be paused all the same, or a replica that moves to
+ * the target before its primary can promote itself.
+ */
+export function requireWritesStopped(changes: MigrationSourceChanges, patroni: PatroniSearch): void {
+  const unpaused = patroni.clusters.filter(({ isPaused }) => !isPaused);
+  if (changes.kind === 'stopped' && unpaused.length === 0) return;
+  const where = changes.kind === 'writing' ? [changes.evidence] : [];
+  if (unpaused.length > 0) {
+    const names = summarizeClusters(unpaused.map(({ prefix }) => prefix));
+    const ttl = Math.max(...unpaused.map(({ ttlSeconds }) => ttlSeconds));
+    where.push(
+      `Patroni is not paused in ${names}; if it has already exited, its lease expires within ${ttl} s`,
+    );
+  }
   throw new Failure({
     exit: 'refused',
-    what,
-    where: [changes.evidence],
-    next: `stop every application that writes to the source, then ${rerunAdvice}`,
+    what:
+      changes.kind === 'writing'
+        ? 'clients are still writing to the source'
+        : 'Patroni still uses the source',
+    where,
+    next: [
+      ...withPatronictlHint(stopPatroniSteps(patroni)),
+      ...(patroni.problem === null ? [] : [pauseBeforeStopAdvice]),
+      `stop every application that writes to the source, then ${rerunAdvice}`,
+    ].join('\n'),
   });
 }
 

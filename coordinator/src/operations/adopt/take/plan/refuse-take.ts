@@ -29,6 +29,7 @@ const blocking: readonly InspectionFinding['id'][] = [
   'memberUnstarted',
   'memberNotChecked',
   'otherCluster',
+  'separateServers',
   'learner',
   'alarm',
   'versionsDiffer',

@@ -3,7 +3,7 @@ import { type DnsReport, isLocalAddress } from '@etcd-agent/protocol';
 import { shellQuote } from '../../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import type { PatroniMember, RunningPatroni } from '../../../../cluster/patroni/plan/facts.js';
-import { patronictlCommand } from '../../../../cluster/patroni/plan/patronictl.js';
+import { patronictlCommand, patronictlHint } from '../../../../cluster/patroni/plan/patronictl.js';
 import { isLoopback } from '../../../../store/topology/addresses.js';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
 
@@ -47,7 +47,14 @@ export function failoverWarnings(
             switchover,
             reboot([node]),
           ];
-    return [[`${subject}; ${effect}`, `  ${title}:`, ...steps.map((step) => `    ${step}`)].join('\n')];
+    return [
+      [
+        `${subject}; ${effect}`,
+        `  ${title}:`,
+        ...steps.map((step) => `    ${step}`),
+        `  ${patronictlHint}`,
+      ].join('\n'),
+    ];
   });
 }
 

@@ -109,7 +109,7 @@ const withPatroni = (isPaused: boolean, more: Partial<AuthFacts> = {}) =>
 
 it('refuses to demote a Patroni primary, and has its pause precede its password', () => {
   expect(refusal(withPatroni(false))?.next).toMatch(
-    /^patronictl pause --wait db\n.*set username and password.*\n.*\n.*systemctl restart patroni[\s\S]*resume --wait db$/,
+    /^# .*PATRONICTL_CONFIG_FILE.*\npatronictl pause --wait db\n.*set username and password.*\n.*\n.*systemctl restart patroni[\s\S]*resume --wait db$/,
   );
   expect(refusal(withPatroni(true))).toBeUndefined();
 });

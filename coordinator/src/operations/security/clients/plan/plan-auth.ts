@@ -1,4 +1,5 @@
 /** Plans `auth enable` and `auth disable`. Refuses to enable authentication if a known client would lose access. */
+
 import { minorOf } from '@etcd-agent/etcd';
 import { grantAccessAdvice, refusalAdvice } from '../../../../base/advice/refusals.js';
 import {
@@ -13,7 +14,7 @@ import { type AuthTopology, authRisks } from '../../../../cluster/auth/plan/auth
 import type { ClusterState } from '../../../../cluster/members/plan/member-states.js';
 import { findConflictsOfChange, type PatroniConflict } from '../../../../cluster/patroni/plan/conflicts.js';
 import type { EtcdSetup, PatroniObservation } from '../../../../cluster/patroni/plan/facts.js';
-import { parsePatroniPrefix } from '../../../../cluster/patroni/plan/patronictl.js';
+import { parsePatroniPrefix, withPatronictlHint } from '../../../../cluster/patroni/plan/patronictl.js';
 import { disruptionBlockers } from '../../../rolling/plan/next-member.js';
 import { type ClientApplication, describeLockedOutClient, findLockedOutClients } from './access.js';
 
@@ -113,7 +114,7 @@ function refuseCertainConflict(conflicts: readonly PatroniConflict[]): void {
   ];
   throw refusal(
     'it would demote a PostgreSQL primary',
-    { next: steps.join('\n') },
+    { next: withPatronictlHint(steps).join('\n') },
     conflicts.map(({ message }) => message),
   );
 }

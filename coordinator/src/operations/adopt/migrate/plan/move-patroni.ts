@@ -1,0 +1,49 @@
+/** The steps that move Patroni from the source to the target. Unless it is paused, Patroni stops PostgreSQL when it exits. */
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
+import { describeConflict, findPatroniConflicts } from '../../../../cluster/patroni/plan/conflicts.js';
+import type { EtcdSetup, PatroniSearch } from '../../../../cluster/patroni/plan/facts.js';
+import { patronictlCommands, summarizeClusters } from '../../../../cluster/patroni/plan/patronictl.js';
+
+export const pauseBeforeStopAdvice = 'pause any Patroni before you stop it, or PostgreSQL stops too';
+
+/** `target` is the cluster as it will be after the migration. */
+export function sourcePatroniWarnings(search: PatroniSearch, target: EtcdSetup): string[] {
+  const prefixes = search.clusters.map(({ prefix }) => prefix);
+  const move = {
+    message: `Patroni uses the source (${summarizeClusters(prefixes)}); ${pauseBeforeStopAdvice}`,
+    before: stopPatroniSteps(search),
+    after: startPatroniSteps(prefixes),
+  };
+  const conflicts = findPatroniConflicts({ ...search, problem: null }, { before: target, after: target })
+    .filter(({ severity }) => severity !== 'note')
+    .map(({ message }) => `on the target, ${message}; see docs/guides/patroni.md#known-conflicts`);
+  return [
+    ...(prefixes.length > 0 ? [describeConflict(move)] : []),
+    ...conflicts,
+    ...(search.problem === null
+      ? []
+      : [`cannot search the source for Patroni, because ${search.problem}; ${pauseBeforeStopAdvice}`]),
+  ];
+}
+
+export function stopPatroniSteps({ clusters }: PatroniSearch): string[] {
+  if (clusters.length === 0) return [];
+  const unpaused = clusters.filter(({ isPaused }) => !isPaused).map(({ prefix }) => prefix);
+  const names = summarizeClusters(clusters.map(({ prefix }) => prefix));
+  return [
+    ...patronictlCommands('pause --wait', unpaused),
+    `on every host of ${names}: systemctl stop patroni   # PostgreSQL keeps running while Patroni is paused`,
+  ];
+}
+
+export function startPatroniSteps(prefixes: readonly string[]): string[] {
+  if (prefixes.length === 0) return [];
+  return [
+    `${coordinator()} certs client NAME --for patroni   # prints Patroni's new etcd3 section`,
+    `on every host of ${summarizeClusters(prefixes)}: deploy that section and its files, then: systemctl start patroni`,
+    ...patronictlCommands('list', prefixes).map(
+      (command) => `${command}   # continue only if it shows every member and a leader`,
+    ),
+    ...patronictlCommands('resume --wait', prefixes),
+  ];
+}
