@@ -8,7 +8,7 @@ import { oldestInstalledVersion } from '../../../cluster/agents/etcd-versions.js
 import { expectedAuth } from '../../../cluster/auth/auth-drift.js';
 import { isLoginNewerThan } from '../../../cluster/auth/etcd-login.js';
 import type { KnownAuthSettings } from '../../../cluster/auth/plan/authentication.js';
-import { patronictlCommand } from '../../../cluster/patroni/plan/patronictl.js';
+import { patronictlCommand, patronictlHint } from '../../../cluster/patroni/plan/patronictl.js';
 import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import {
@@ -220,6 +220,7 @@ function refuseExposedPatroni({ record, facts, previous }: RestoreUndoObservatio
       `${patronictlCommand('pause --wait', prefix)}   # then stop Patroni on every host; PostgreSQL keeps running`,
       rerunCommand('--exact'),
       'after the leader key has expired, start Patroni on the primary first',
+      patronictlHint,
     ].join('\n'),
   });
 }

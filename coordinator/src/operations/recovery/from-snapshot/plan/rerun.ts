@@ -76,7 +76,7 @@ export function requireSameExactFlag(
     what: `the interrupted operation was started ${started.exact ? 'with' : 'without'} --exact, and can only finish that way`,
     next: [
       ...(canUndo ? [`${coordinator()} restore undo   # rolls back, so that you can start again`] : []),
-      `${resume}   # ${started.exact ? 'stop Patroni first, because its previous leader key returns' : 'leaves Patroni paused'}`,
+      `${resume}   # ${started.exact ? 'pause and stop Patroni first, because its previous leader key returns' : 'leaves Patroni paused'}`,
     ].join('\n'),
   });
 }

@@ -60,7 +60,7 @@ export function patroniResumeNotes(
   ];
   return [
     ...pausedLines(prefixes),
-    "Follow these steps as postgres on the database hosts. BIN_DIR and DATA_DIR are in Patroni's configuration file.",
+    "Follow these steps as postgres on the database hosts. Set PATRONICTL_CONFIG_FILE to Patroni's configuration file, which also has BIN_DIR and DATA_DIR.",
     ...steps.flatMap(({ text, commands }, index) => [`${index + 1}. ${text}`, ...commands.map(nextStep)]),
   ];
 }
