@@ -161,7 +161,7 @@ export class DiskBudget implements SpaceBudget {
     const { dbSizeBytes } = this.planned;
     const { snapshots: policy } = spec;
     const store = await this.snapshots.store();
-    const { isShared, snapshots, ...inventory } = await this.inventory(spec, stored, dbSizeBytes);
+    const { isShared, snapshots, scheduled, ...inventory } = await this.inventory(spec, stored, dbSizeBytes);
     const needs = { ...inventory.needs, isClusterDown: isClusterDown(observed), isSnapshotStarting };
     const localItems = await this.listLocalItems(spec);
     const freeBytes = await this.host.files.freeBytes(store.directory);
@@ -205,6 +205,7 @@ export class DiskBudget implements SpaceBudget {
     return {
       isShared,
       needs,
+      scheduled,
       snapshots: await snapshotDiskItems(store, scheduled, everyMs, clock.now().getTime()),
     };
   }
