@@ -104,7 +104,7 @@ function exitOnSignals(
   let isExiting = false;
   for (const name of ['SIGINT', 'SIGTERM'] as const) {
     process.on(name, () => {
-      if (isExiting) exitNow(exitCodes.interrupted);
+      if (isExiting) return exitNow(exitCodes.interrupted);
       const response = cancellation.request();
       if (response.kind === 'deferred')
         showNotice(
@@ -113,7 +113,7 @@ function exitOnSignals(
       if (response.kind !== 'now') return;
       const { outage } = cancellation;
       writeNow(`\n${outage === undefined ? message() : `interrupted; ${outage.describe()}`}\n`);
-      if (!hasCleanups()) exitNow(exitCodes.interrupted);
+      if (!hasCleanups()) return exitNow(exitCodes.interrupted);
       isExiting = true;
       interruptCommand();
       void endCommand(interruptedCleanupMsMax).then(() => exitNow(exitCodes.interrupted));
