@@ -82,7 +82,7 @@ export const validTopology: fc.Arbitrary<WrittenTopology> = fc
             autoCompactionMode: fc.constantFrom('periodic', 'revision') as fc.Arbitrary<
               'periodic' | 'revision'
             >,
-            autoCompactionRetention: fc.constantFrom('8h', '30m', '1000'),
+            autoCompactionRetention: fc.constantFrom('8h', '30m', '100'),
             snapshotCount: fc.integer({ min: 1, max: 200_000 }),
             maxRequestBytes: fc.integer({ min: 1, max: 10_000_000 }),
             install: fc.constantFrom(

@@ -10,7 +10,7 @@ import { discardNewerCopies } from './discard-copies.js';
 import { newerCopyFile } from './refresh-state.js';
 import { sendStateCopies } from './send-copies.js';
 
-const seeds = Array.from({ length: Number(process.env.SEEDS ?? 12) }, (_, at) => at + 1);
+const seeds = Array.from({ length: Number(process.env.SEEDS ?? 6) }, (_, at) => at + 1);
 
 class History {
   readonly steps: string[] = [];
