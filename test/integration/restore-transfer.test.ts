@@ -107,6 +107,7 @@ test('a peer reads a snapshot only while it has a grant for that snapshot', asyn
   const expectDenied = (call: Promise<unknown>) =>
     expect(call).rejects.toMatchObject({ kind: 'unauthorised' });
   const read = { sha256, offset: 0 };
+  await expectDryRunToCopy();
   // The dry run has revoked its grants.
   await expectDenied(granted.call('peer.snapshot', read));
   await expectDenied(granted.call('snapshot.grant', { sha256, peer, idleMs: 600_000 }));
