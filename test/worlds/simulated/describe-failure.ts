@@ -1,14 +1,7 @@
 /** Formats a failed run: the injected faults, the violations, the log tail and the command that reproduces it. */
 
 import { testRotation } from '../../support/rotation.js';
-import {
-  bootSeedPrefix,
-  damageSeedPrefix,
-  forcedSeedPrefix,
-  maintenanceSeedPrefix,
-  operatorActivityOf,
-  slownessSeedPrefix,
-} from './run-seed.js';
+import { optionOfSeed } from './seed-options.js';
 import type { SimulationJob, SimulationJobResult } from './seed-worker.js';
 
 /** Matches the log lines that describe the run's setup and faults. */
@@ -36,18 +29,14 @@ function nameOf(job: SimulationJob): string {
   return job.kind === 'seed' ? `seed ${job.seed}` : `${job.name} (${job.version}, ${job.flavour})`;
 }
 
-function commandOf(job: SimulationJob): string {
+export function commandOf(job: SimulationJob): string {
   if (job.kind === 'sweep')
     return `npm run test:all -- ${'repair' in job.sweep ? 'every-step' : 'operation-steps'} --rotation ${testRotation}`;
   if (job.kind === 'pair') return `npm run sim -- --pair ${job.name} --seeds 1 --from ${job.seed} --verbose`;
   const what =
     job.kind === 'seed'
       ? [
-          job.seed.startsWith(maintenanceSeedPrefix) ? 'maintenance' : operatorActivityOf(job.seed),
-          job.seed.startsWith(slownessSeedPrefix) ? 'slowness' : undefined,
-          job.seed.startsWith(damageSeedPrefix) ? 'damage' : undefined,
-          job.seed.startsWith(forcedSeedPrefix) ? 'forced' : undefined,
-          job.seed.startsWith(bootSeedPrefix) ? 'boots' : undefined,
+          optionOfSeed(job.seed),
           'seeds 1',
           `from ${job.seed.replace(/^\D/, '')}`,
           job.plant && `plant ${job.plant}`,

@@ -20,9 +20,20 @@ export interface WrittenWal {
   readonly state: string;
 }
 
-/** Returns the newest segment, followed by zeros as in a preallocated file. */
+/** By its frames, each segment with its trailing zeros. The agents read a segment far more often than it grows. */
+const paddedSegments = new WeakMap<Uint8Array, Uint8Array>();
+
+/** Returns the newest segment, followed by zeros as in a preallocated file. The caller must not change it. */
 export function encodeWal(disk: EtcdDisk): Uint8Array {
-  return Buffer.concat([flushWal(disk).frames, new Uint8Array(preallocatedBytes)]);
+  const { frames } = flushWal(disk);
+  return paddedSegments.get(frames) ?? Buffer.concat([frames, preallocatedZeros]);
+}
+
+function joinFrames(frames: readonly Uint8Array[]): Uint8Array {
+  const padded = Buffer.concat([...frames, preallocatedZeros]);
+  const joined = padded.subarray(0, -preallocatedZeros.length);
+  paddedSegments.set(joined, padded);
+  return joined;
 }
 
 /** Lists the segments without encoding new entries. */
@@ -73,9 +84,9 @@ function flushWal(disk: EtcdDisk): WrittenWal {
     added.add(walRecordType.entry, encodeEntry(entry));
   if (term > 0) {
     const candidate = BigInt(vote === undefined ? 0 : `0x${vote}`);
-    added.add(walRecordType.state, encodeProtobuf([1, BigInt(term)], [2, candidate], [3, BigInt(commit)]));
+    added.add(walRecordType.state, encodeProtobuf([1, term], [2, candidate], [3, commit]));
   }
-  const frames = Buffer.concat([written.frames, ...added.frames]);
+  const frames = joinFrames([written.frames, ...added.frames]);
   disk.written = { ...written, frames, crc: added.crc, log: [...log], state };
   return disk.written;
 }
@@ -122,44 +133,49 @@ export class WalFrames {
 }
 
 /** A token amount of preallocated zeros. */
-const preallocatedBytes = 512;
+const preallocatedZeros = new Uint8Array(512);
 
 function record(type: number, crc: number, data: Uint8Array | undefined): Uint8Array {
-  const head = encodeProtobuf([1, BigInt(type)], [2, BigInt(crc)]);
-  return data === undefined ? head : Buffer.concat([head, encodeProtobuf([3, data])]);
+  if (data === undefined) return encodeProtobuf([1, type], [2, crc]);
+  return encodeProtobuf([1, type], [2, crc], [3, data]);
 }
 
 /** Records are padded to a multiple of eight bytes. The top byte of the length holds the padding size. */
 function framed(bytes: Uint8Array): Uint8Array {
   const padding = (8 - (bytes.length % 8)) % 8;
-  const frame = Buffer.alloc(8 + bytes.length + padding);
-  frame.writeBigUInt64LE(BigInt(bytes.length) | (padding === 0 ? 0n : BigInt(0x80 | padding) << 56n));
+  const frame = Buffer.allocUnsafe(8 + bytes.length + padding).fill(0);
+  frame.writeUInt32LE(bytes.length);
+  if (padding > 0) frame[7] = 0x80 | padding;
   frame.set(bytes, 8);
   return frame;
 }
 
 /** A protobuf message of varints and byte strings. */
 export function encodeProtobuf(
-  ...fields: readonly (readonly [number: number, value: bigint | Uint8Array])[]
+  ...fields: readonly (readonly [number: number, value: number | bigint | Uint8Array])[]
 ): Uint8Array {
-  return Buffer.concat(
-    fields.flatMap(([number, value]) =>
-      typeof value === 'bigint'
-        ? [varint(BigInt(number << 3)), varint(value)]
-        : [varint(BigInt((number << 3) | 2)), varint(BigInt(value.length)), value],
-    ),
-  );
+  const bytes: number[] = [];
+  for (const [number, value] of fields) {
+    if (typeof value === 'object') {
+      appendVarint(bytes, (number << 3) | 2);
+      appendVarint(bytes, value.length);
+      for (const byte of value) bytes.push(byte);
+    } else {
+      appendVarint(bytes, number << 3);
+      appendVarint(bytes, value);
+    }
+  }
+  return Buffer.from(bytes);
 }
 
-function varint(value: bigint): Uint8Array {
-  const bytes: number[] = [];
+/** A number must fit into 32 bits. Numbers are much faster than BigInts, which only the IDs need. */
+function appendVarint(bytes: number[], value: number | bigint): void {
   let left = value;
-  do {
-    const low = Number(left & 0x7fn);
-    left >>= 7n;
-    bytes.push(left === 0n ? low : low | 0x80);
-  } while (left !== 0n);
-  return Uint8Array.from(bytes);
+  for (; typeof left === 'bigint' && left > 0xffff_ffffn; left >>= 7n)
+    bytes.push(Number(left & 0x7fn) | 0x80);
+  let small = Number(left);
+  for (; small > 0x7f; small >>>= 7) bytes.push((small & 0x7f) | 0x80);
+  bytes.push(small);
 }
 
 function crc32c(bytes: Uint8Array, seed: number): number {

@@ -65,8 +65,9 @@ export interface SimulationJobResult {
 }
 
 // The code under test creates and discards thousands of errors, and their stack traces would take a quarter of the run
-// time. A failed job is rerun with stack traces.
+// time. A job that fails with an exception is rerun with stack traces.
 const stackLinesOfFailures = 10;
+const exceptionFailure = /^(the run threw|unhandled rejection):/;
 Error.stackTraceLimit = 0;
 
 let escaped: unknown;
@@ -84,7 +85,8 @@ process.on('message', (job: SimulationJob) => {
 async function run(job: SimulationJob): Promise<SimulationJobResult> {
   const result = await runOnce(job);
   // A planted bug only has to be detected, not debugged.
-  if (result.failures.length === 0 || job.plant !== undefined) return result;
+  if (!result.failures.some((failure) => exceptionFailure.test(failure)) || job.plant !== undefined)
+    return result;
   Error.stackTraceLimit = stackLinesOfFailures;
   const rerun = await runOnce(job);
   Error.stackTraceLimit = 0;

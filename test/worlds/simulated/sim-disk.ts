@@ -407,10 +407,9 @@ function walHead(disk: EtcdDisk): Uint8Array {
 
 /** A damaged WAL has a checksum mismatch in its last record. */
 function walBytes(disk: EtcdDisk): Uint8Array {
-  const bytes = encodeWal(disk);
-  if (disk.damage === diskCorruptions.walChecksum) {
-    const last = bytes.findLastIndex((byte) => byte !== 0);
-    bytes[last] = bytes[last]! ^ 0xff;
-  }
+  if (disk.damage !== diskCorruptions.walChecksum) return encodeWal(disk);
+  const bytes = Buffer.from(encodeWal(disk));
+  const last = bytes.findLastIndex((byte) => byte !== 0);
+  bytes[last] = bytes[last]! ^ 0xff;
   return bytes;
 }

@@ -18,23 +18,22 @@ export interface WorkerPoolOptions {
 const jobMsMax = 900_000;
 
 export async function runJobsInWorkers(
-  jobs: readonly SimulationJob[],
+  jobs: Iterable<SimulationJob>,
   { workers, onResult, enough }: WorkerPoolOptions,
 ): Promise<void> {
-  const queue = [...jobs];
+  const queue = jobs[Symbol.iterator]();
   await Promise.all(
-    Array.from({ length: Math.min(workers, jobs.length) }, async () => {
-      let worker = startWorker();
+    Array.from({ length: workers }, async () => {
+      let worker: Worker | undefined;
       try {
-        for (;;) {
-          const job = enough?.() === true ? undefined : queue.shift();
-          if (job === undefined) return;
-          const result = await runOn(worker, job);
-          onResult(result);
-          if (!worker.connected) worker = startWorker();
+        while (enough?.() !== true) {
+          const next = queue.next();
+          if (next.done === true) return;
+          if (worker?.connected !== true || worker.killed) worker = startWorker();
+          onResult(await runOn(worker, next.value));
         }
       } finally {
-        worker.kill('SIGKILL');
+        worker?.kill('SIGKILL');
       }
     }),
   );
