@@ -80,48 +80,54 @@ test('a new DNS name is added to the certificate without restarting any member',
   expect(world.nodes.map((node) => node.etcdPid())).toEqual(pids);
 });
 
-test('a move resumes if the agent missed its rollback and the member started at the new address', async () => {
-  const { cluster } = world;
-  const node = cluster.node('etcd1');
-  const [port] = await freePorts(1);
-  const previous = await topologyWith(new Map());
-  const moved = previous.replace(`clientPort: ${node.ports.client}`, `clientPort: ${port}`);
-  // No command can be stopped between the agent's last response and the rollback, so run those steps directly.
-  const load = (path: string) => import(join(repoRoot, `coordinator/dist/${path}.js`));
-  const update = await load('operations/rolling/member-update');
-  const maintenance = await (await load('cluster/record/open-maintenance')).openMaintenanceContext(
-    cluster.stateDir,
-  );
-  const connections = await (await load('cluster/agents/query-agents')).connectToAgents(
-    maintenance.cluster,
-    maintenance.nodeAddresses,
-  );
-  const target = await (await load('cluster/record/open-cluster')).parseStoredTopology(
-    maintenance.cluster.state,
-    moved,
-  );
-  const checkpoint = await update.readRolloutCheckpoint(maintenance);
-  await update.beginMemberUpdate(
-    checkpoint,
-    [{ node: node.name, endpoint: maintenance.nodeAddresses[1].clientURL }],
-    target,
-    connections,
-  );
-  await powerOff(node);
-  await update.rollBackMemberUpdate(checkpoint, connections);
-  for (const link of connections.links) link.close();
-  await node.startAgent();
+test.each(['before', 'after'])(
+  'a move resumes if the member started at the new address %s its rollback',
+  async (when) => {
+    const { cluster } = world;
+    const node = cluster.node('etcd1');
+    const [port] = await freePorts(1);
+    const previous = await topologyWith(new Map());
+    const moved = previous.replace(`clientPort: ${node.ports.client}`, `clientPort: ${port}`);
+    // No command can be stopped between the agent's last response and the rollback, so run those steps directly.
+    const load = (path: string) => import(join(repoRoot, `coordinator/dist/${path}.js`));
+    const update = await load('operations/rolling/member-update');
+    const maintenance = await (await load('cluster/record/open-maintenance')).openMaintenanceContext(
+      cluster.stateDir,
+    );
+    const { connectToAgents } = await load('cluster/agents/query-agents');
+    let connections = await connectToAgents(maintenance.cluster, maintenance.nodeAddresses);
+    const target = await (await load('cluster/record/open-cluster')).parseStoredTopology(
+      maintenance.cluster.state,
+      moved,
+    );
+    const checkpoint = await update.readRolloutCheckpoint(maintenance);
+    await update.beginMemberUpdate(
+      checkpoint,
+      [{ node: node.name, endpoint: maintenance.nodeAddresses[1].clientURL }],
+      target,
+      connections,
+    );
+    await powerOff(node);
+    const isHealthy = async () => (await cluster.coordinator(['health'])).code === 0;
+    const bootAtNewPort = async () => {
+      await node.startAgent();
+      await waitFor('etcd1 at its new port', isHealthy, 90_000, 500);
+      expect(node.confValue('ETCD_LISTEN_CLIENT_URLS')).toContain(`:${port}`);
+    };
+    if (when === 'before') {
+      await bootAtNewPort();
+      for (const link of connections.links) link.close();
+      connections = await connectToAgents(maintenance.cluster, maintenance.nodeAddresses);
+    }
+    await update.rollBackMemberUpdate(checkpoint, connections);
+    for (const link of connections.links) link.close();
+    if (when === 'after') await bootAtNewPort();
 
-  await waitFor(
-    'etcd1 at its new port',
-    async () => (await cluster.coordinator(['health'])).code === 0,
-    90_000,
-    500,
-  );
-  expect(node.confValue('ETCD_LISTEN_CLIENT_URLS')).toContain(`:${port}`);
-  expectExit(await apply(moved, '--yes'), 0);
-  expectExit(await apply(previous, '--yes'), 0);
-});
+    await waitFor('etcd1 to be found', isHealthy, 30_000, 500);
+    expectExit(await apply(moved, '--yes'), 0);
+    expectExit(await apply(previous, '--yes'), 0);
+  },
+);
 
 test('three nodes move to new addresses one at a time, even if apply is killed twice', async () => {
   const { cluster, nodes } = world;

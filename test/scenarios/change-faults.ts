@@ -26,6 +26,16 @@ export const changeScenarios: readonly FaultScenario[] = [
     ends: healed,
   },
   {
+    name: 'a move finishes although its member booted at the new address before the command rolled back',
+    nodes: 3,
+    faults: [
+      { atMs: 0, fault: { kind: 'moveNode', on: 'follower' } },
+      { atMs: 0, fault: { kind: 'stopAgent', on: 'leader', forMs: 55_000 } },
+      { atMs: 2_000, fault: { kind: 'powerCut', on: 'follower', forMs: 3_000 } },
+    ],
+    ends: { kind: 'healed', withinMs: 240_000 },
+  },
+  {
     name: 'a node is added and a new host later replaces the leader, and the cluster is healthy afterwards',
     nodes: 3,
     faults: [

@@ -52,7 +52,7 @@ export async function runScenario(
     if (invariants.breaches.length > 0) break;
     invariants.observe();
     await faults.inject(fault);
-    if (fault.kind === 'restore') startMs += await preparationMs(cluster);
+    if (fault.kind === 'restore' || fault.kind === 'moveNode') startMs += await preparationMs(cluster);
   }
   if (invariants.breaches.length === 0) await clock.runUntilDone(() => faults.quiet, clock.nowMs + 300_000);
   if (invariants.breaches.length === 0) await checkOutcome();
@@ -98,9 +98,14 @@ export async function runScenario(
   }
 }
 
-/** Waits while a restore inspects the nodes and sends its snapshot, so that later faults hit the restore itself. */
+/** Waits until a restore or a move has inspected the nodes and begun, so that later faults hit the change itself. */
 async function preparationMs({ clock, coordinator }: SimCluster): Promise<number> {
   const startMs = clock.nowMs;
-  await clock.runUntilDone(() => coordinator.record.underWay !== undefined, startMs + waitMs);
+  const before = coordinator.record.generation;
+  const hasBegun = () => {
+    const { underWay, moving, generation } = coordinator.record;
+    return underWay !== undefined || (moving !== undefined && generation > before);
+  };
+  await clock.runUntilDone(hasBegun, startMs + waitMs);
   return clock.nowMs - startMs;
 }

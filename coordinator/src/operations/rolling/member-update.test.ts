@@ -44,6 +44,17 @@ it('if an agent misses a rollback, its member is still probed at the attempted a
   expect((await cluster.record()).moving).toEqual([{ node: 'n1', clientURL: 'https://10.0.0.21:2379' }]);
 });
 
+it.each([
+  ['its old address', 'https://10.0.0.11:2379', undefined],
+  ['the attempted address', 'https://10.0.0.21:2379', [{ node: 'n1', clientURL: 'https://10.0.0.21:2379' }]],
+])('after a rollback, a member that runs at %s is probed there', async (_, clientURL, moving) => {
+  const { cluster, checkpoint, begin } = await setUp();
+  await begin();
+  cluster.node('n1').clientURL = clientURL;
+  await rollBackMemberUpdate(checkpoint, cluster.connect());
+  expect((await cluster.record()).moving).toEqual(moving);
+});
+
 it('an update counts as undelivered if the agent has other settings than the record', async () => {
   const { cluster, begin } = await setUp();
   await begin();

@@ -4,9 +4,11 @@
  * updated, so that the rollout can be resumed and other commands do not revert it.
  */
 
+import { EtcdError } from '@etcd-agent/etcd';
 import { requireAnswers } from '../../cluster/agents/optional-query.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
 import type { MemberState } from '../../cluster/members/plan/member-states.js';
+import { queryStatuses } from '../../cluster/members/probe-members.js';
 import { saveClusterRecord } from '../../cluster/record/cluster-record.js';
 import type { MaintenanceContext } from '../../cluster/record/open-maintenance.js';
 import { openMaintenanceContext } from '../../cluster/record/open-maintenance.js';
@@ -17,6 +19,8 @@ import { addressMovesOf, withNodeAddress } from '../../store/topology/changes/ad
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
 import { etcdTuningOf } from '../../store/topology/schema/etcd-settings.js';
+
+const statusMsMax = 5_000;
 
 /** The state saved before a member is updated, used for rollback. */
 export interface RolloutCheckpoint extends Pick<MaintenanceContext, 'cluster' | 'record'> {
@@ -81,7 +85,8 @@ export async function rollBackMemberUpdate(
   connections: AgentConnections,
 ): Promise<void> {
   const current = await openMaintenanceContext(cluster.state.path);
-  // Until its agent has received the rollback, a member may still start at the new address, so keep probing it there.
+  // A member may have started at the new address, and can still do so until its agent has received the rollback. Keep
+  // probing it there until it then responds at the old one.
   const attempted = addressMovesOf(cluster.nodeAddresses, current.cluster.nodeAddresses)
     .filter(({ before, after }) => before.clientURL !== after.clientURL)
     .map(({ after }) => ({ node: after.name, clientURL: after.clientURL }));
@@ -94,7 +99,12 @@ export async function rollBackMemberUpdate(
   };
   await saveClusterRecord(cluster.state, record, 'next');
   const published = await publishSpecs(cluster, record, connections);
-  if (attempted.length > 0 && attempted.every(({ node }) => published.updated.includes(node)))
+  if (attempted.length === 0 || !attempted.every(({ node }) => published.updated.includes(node))) return;
+  const oldEndpoints = cluster.nodeAddresses
+    .filter(({ name }) => attempted.some(({ node }) => node === name))
+    .map(({ name, clientURL }) => ({ name, clientURL }));
+  const statuses = await queryStatuses(oldEndpoints, current.credentials, statusMsMax);
+  if (!statuses.some(({ response }) => response instanceof EtcdError))
     await saveClusterRecord(cluster.state, { ...published.record, moving }, 'next');
 }
 
