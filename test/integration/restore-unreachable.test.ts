@@ -1,11 +1,13 @@
 /**
  * A restore on real etcd 3.5 while one node's agent is unreachable and its etcd keeps running. The node is fenced as
  * soon as its agent sees its peers, stays fenced across a restart, and rejoins once it receives the new spec. The
- * last test undoes the restore.
+ * last tests undo the restore, and exclude a node without data.
  */
+
 import { beforeAll, expect, test } from 'vitest';
 import { describeOutcome, rotatingEtcdVersion, type TestNode, waitFor } from '../support/index.js';
 import { eventLines, latestEventSequence, readPastRepairs } from '../worlds/loopback/agent-record.js';
+import { deleteDataFiles, powerOff } from '../worlds/loopback/faults.js';
 import { RestoreWorld } from '../worlds/loopback/restore-world.js';
 
 let world: RestoreWorld;
@@ -87,4 +89,16 @@ test('an interrupted restore undo resumes and brings back the previous data at a
   const rerun = await world.undo();
   expect(rerun.code, describeOutcome(rerun)).toBe(6);
   expect(rerun.stderr).toMatch(/no restore was run/);
+});
+
+test('a node that has no data when a restore excludes it joins after restore --resume', async () => {
+  await powerOff(skippedNode);
+  deleteDataFiles(skippedNode);
+  const outcome = await world.restore('--without', 'etcd2');
+  expect(outcome.code, describeOutcome(outcome)).toBe(3);
+  await skippedNode.startAgent();
+  await world.cluster.must(['restore', '--resume']);
+  await world.healing.withEventsOnFailure(world.settled());
+  expect(readPastRepairs(skippedNode).at(-1)).toMatchObject({ rule: 'rejoinDataGone' });
+  expect(await world.keys()).toContain('changed\nof the snapshot\n');
 });

@@ -125,6 +125,28 @@ export const operationScenarios: readonly FaultScenario[] = [
     ends: healed,
   },
   {
+    name: 'a node that has no data when a restore excludes it joins the restored cluster',
+    nodes: 3,
+    faults: [
+      { atMs: 0, fault: { kind: 'killAgent', on: 'follower', forMs: 40_000 } },
+      { atMs: 0, fault: { kind: 'wipe', on: 'follower', etcd: 'killed' } },
+      { atMs: 5_000, fault: { kind: 'restore', without: ['follower'] } },
+      { atMs: 60_000, fault: { kind: 'resumeRestore' } },
+    ],
+    ends: healed,
+  },
+  {
+    name: 'a node that an undo excludes in the middle of its rejoin joins the resulting cluster',
+    nodes: 3,
+    faults: [
+      { atMs: 0, fault: { kind: 'restore', without: ['follower'] } },
+      { atMs: 5_000, fault: { kind: 'killAgent', on: 'follower', forMs: 30_000 } },
+      { atMs: 10_000, fault: { kind: 'undoRestore', without: ['follower'] } },
+      { atMs: 60_000, fault: { kind: 'resumeRestore' } },
+    ],
+    ends: healed,
+  },
+  {
     name: 'undoing an unfinished restore leaves a healthy cluster',
     nodes: 3,
     faults: [

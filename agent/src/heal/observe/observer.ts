@@ -46,6 +46,7 @@ import {
   deriveQuorumProbes,
 } from './derive-state.js';
 import { busyEtcdText } from './local/busy-etcd-detector.js';
+import { isPastFirstStart } from './local/first-start.js';
 import { observeOpenFiles } from './local/hidden-files.js';
 import { addressFacts, storageFacts } from './local/host-facts.js';
 import { certificateFacts, dataDirFacts } from './local/local-facts.js';
@@ -305,13 +306,6 @@ export class Observer {
       await this.version
         .note(version, spec)
         .catch(fallBackTo(undefined, this.host.log, 'cannot record the etcd version'));
-    // A restore can finish without this node. Its member is then listed, but has neither data nor a first start to come.
-    const isRestored = (spec.cluster.previous ?? []).length > 0;
-    const isListed =
-      cluster.kind === 'known' &&
-      cluster.members.some(
-        ({ id, clientURLs }) => id === localNode.memberId && (clientURLs.length > 0 || isRestored),
-      );
     const wallMs = this.host.clock.now().getTime();
     const observed = {
       wallMs,
@@ -321,7 +315,7 @@ export class Observer {
       service,
       data: {
         ...data,
-        started: data.startedHere || isListed,
+        started: data.startedHere || isPastFirstStart(localNode, cluster, data),
         ...openFiles,
         ...(diskChange && { diskChange }),
         ...(await this.unresponsive.find(spec, own, journal?.joining === true, pid)),
