@@ -167,9 +167,19 @@ export class MaintenanceInvariants {
     const online = this.#running().flatMap((each) => (each.defragmenting ? [each.node] : []));
     const other = this.#cluster!.nodes.find(
       (each) =>
-        each !== node && (online.includes(each) || this.#isOffline(each)) && !this.#passesForHung(each),
+        each !== node &&
+        (online.includes(each) || this.#isOffline(each)) &&
+        !this.#passesForHung(each) &&
+        this.#isMember(each, node),
     );
     this.#require(other === undefined, 'I14', `${node} and ${other} are both defragmenting`);
+  }
+
+  /** Whether `observer` still lists the node's member. The copy of a removed member's database costs no availability. */
+  #isMember(node: string, observer: string): boolean {
+    const { etcd } = this.#cluster!;
+    const id = etcd.disk(node)?.memberId;
+    return id === undefined || etcd.disk(observer)?.applied.removed.includes(id) !== true;
   }
 
   /** During an alarm, the agents continue without a blocked member if no agent reports that it is being defragmented. */

@@ -255,6 +255,7 @@ export class SimCluster {
   async healthProblem(): Promise<string | undefined> {
     for (const host of this.nodes.map((node) => this.host(node))) {
       if (host.service.process?.ready !== true) return `etcd of ${host.node} is not ready`;
+      if (host.service.isStopping) return `etcd of ${host.node} is stopping`;
       const running = this.etcd.running().find(({ node }) => node === host.node);
       if (running === undefined || running.disk !== host.disk.member(dataDir))
         return `${host.node} no longer has the data that its etcd has open`;

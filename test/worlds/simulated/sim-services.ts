@@ -103,6 +103,10 @@ export class SimService {
     return this.#run?.process;
   }
 
+  get isStopping(): boolean {
+    return this.#run?.stopping === true;
+  }
+
   get hanging(): boolean {
     return this.#run?.hanging === true;
   }
