@@ -85,7 +85,9 @@ async function replaceData(expected: string, ...args: string[]): Promise<void> {
   expect(printed(planned)).toContain('free disk space afterward');
   expect(workingFiles()).toEqual([]);
   const before = cluster.nodes.map(backupsOf);
-  const done = await runWithAdvisedSpace(...args, ...confirmed);
+  // The space that satisfied the dry run must be enough.
+  const done = await run(...args, ...confirmed);
+  expectExit(done, 0);
   expect(workingFiles()).toEqual([]);
   expect(await valuesWithPrefix(cluster, '/key')).toEqual([expected]);
   await sleep(15_000);
@@ -127,6 +129,8 @@ describe.runIf(needs('root'))('nearly full disks', () => {
       return running.ended;
     };
     expectExit(await stopAtPlan('SIGINT'), 130);
+    expect(workingFiles()).toEqual([]);
+    expectExit(await stopAtPlan('SIGHUP'), 130);
     expect(workingFiles()).toEqual([]);
     await stopAtPlan('SIGKILL');
     expect(printed(await run('status'))).toMatch(/working copies: .* on etcd2; left by a killed command/);

@@ -11,6 +11,9 @@ export function etcdReserveBytes(dbSizeBytes: number): number {
 /** A restored member allocates two WAL segments, and the running one and other programs must still be able to write. */
 export const restoreReserveBytes = 192 * 1024 ** 2;
 
+/** Added to an amount that the operator is asked to free up, because etcd and other programs keep writing meanwhile. */
+export const adviceMarginBytes = 32 * 1024 ** 2;
+
 /** A test restore borrows etcd's reserve, because a member is never defragmented during a snapshot. */
 export function snapshotReserveBytes(dbSizeBytes: number, minFreeBytes: number): number {
   return dbSizeBytes + etcdReserveBytes(dbSizeBytes) + minFreeBytes;

@@ -23,6 +23,7 @@ export {
   type WaitRule,
 } from './conditions/table.js';
 export {
+  adviceMarginBytes,
   archiveMinFreeBytes,
   etcdReserveBytes,
   replayMinFreeBytes,

@@ -7,6 +7,8 @@ import {
   usesWorkingCopies,
 } from '@etcd-agent/protocol';
 import { memberCopyBytes } from '../../backup/snapshots/snapshot-quarantine.js';
+import { fileBytes } from '../../member/data/file-systems.js';
+import { databasePath } from '../../member/data/read-database.js';
 import type { RpcCallContext } from '../call-context.js';
 
 type Handlers = RpcHandlers<AgentMethods, RpcCallContext>;
@@ -27,9 +29,12 @@ export const workHandlers: Pick<Handlers, Extract<keyof AgentMethods, `work.${st
   async 'work.space'(_params, { host, snapshots, snapshotDirectory }) {
     const dataDir = (await host.store.spec())?.etcd.dataDir;
     const copied = dataDir && (await memberCopyBytes(host.files, dataDir).catch(ignoreErrors(FileError)));
+    const stored =
+      dataDir && (await fileBytes(host.files, databasePath(dataDir)).catch(ignoreErrors(FileError)));
     return {
       otherDiskBytes: (await snapshots.work.capacity(snapshotDirectory, 'otherDisks')).freeBytes,
       memberCopyBytes: copied || 0,
+      databaseBytes: stored || 0,
       evictableBytes: dataDir === undefined ? 0 : await snapshots.copies.evictableBytes(dataDir),
     };
   },

@@ -42,6 +42,8 @@ export const workMethods = defineMethods({
       otherDiskBytes: bytes,
       /** The space that `snapshot.ofWal` needs, or 0 without data. */
       memberCopyBytes: bytes,
+      /** The size of the member's database file, or 0 without data. `disk.report` omits it while etcd is running. */
+      databaseBytes: bytes,
       /** The leftovers on etcd's disk, which a command can have deleted. */
       evictableBytes: bytes,
     }),
@@ -53,6 +55,8 @@ export const workMethods = defineMethods({
     result: z.object({
       /** The free space on etcd's disk. */
       remainingBytes: bytes,
+      /** The space that scheduled snapshots will lack, or 0. */
+      snapshotMissingBytes: bytes,
       /** The snapshots, logs and quarantines that the disk budget will then delete. */
       displaced: z.array(z.object({ kind: z.string(), path: z.string() })),
     }),

@@ -1,4 +1,5 @@
 import { salvage } from '@etcd-agent/etcd';
+import { restoreReserveBytes } from '@etcd-agent/protocol';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type FakeCluster, interruption } from '../testing/fake-cluster.js';
 import { gradeRecovery } from './plan/recovery-grade.js';
@@ -102,4 +103,39 @@ it('copies nothing to a node that is short of disk space', async () => {
   fake.nodes[2].freeBytes = 1;
   await expect(choose()).rejects.toThrow('cannot start the recovery');
   expect(distributed()).toEqual([]);
+});
+
+describe('on full disks', () => {
+  const mebibyte = 1024 ** 2;
+  const setSpace = (freeBytes: number, databaseBytes: number) => {
+    for (const node of fake.nodes) {
+      node.freeBytes = freeBytes;
+      node.handlers['work.space'] = () => ({
+        otherDiskBytes: 0,
+        memberCopyBytes: 0,
+        evictableBytes: 0,
+        databaseBytes: node.data === undefined ? 0 : databaseBytes,
+      });
+    }
+  };
+
+  it.each(['a running survivor', 'a salvage'])('asks for the space of every copy of %s', async (source) => {
+    if (source === 'a salvage') {
+      await fake.extendTopology('snapshots: { every: 1h, continuous: true }');
+      addArchive(fake.nodes[0], 120);
+    }
+    setSpace(120 * mebibyte, 16 * mebibyte);
+    await expect(choose()).rejects.toMatchObject({
+      parts: { next: expect.stringMatching(/etcd0: at least 152 MiB.*\n.*etcd1: at least 136 MiB/) },
+    });
+  });
+
+  it('a dry run refuses if the snapshot is larger than expected, and would not fit', async () => {
+    const dryRun = () => fake.plan(recovery(fake, { dryRun: true }));
+    const neededBytes = restoreReserveBytes + 2 * 'etcd0 data'.length;
+    setSpace(neededBytes - 1, 1);
+    await expect(dryRun()).rejects.toThrow('cannot start the recovery');
+    setSpace(neededBytes, 1);
+    await dryRun();
+  });
 });

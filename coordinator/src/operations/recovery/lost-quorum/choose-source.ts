@@ -15,6 +15,7 @@ import {
   planQuorumRecovery,
   type QuorumRecoveryDecision,
   type QuorumRecoveryPlan,
+  type RecoveryPlan,
 } from './plan/plan-recover.js';
 import {
   logWarnings,
@@ -24,6 +25,7 @@ import {
   withSurveyedIndex,
 } from './plan/plan-source.js';
 import { planRecoveryRestore, type RecoveryReport, requireRecoveryReport } from './plan/refuse-recovery.js';
+import { chosenNode } from './plan/steps.js';
 import { logCatchUpMethod } from './plan/survivors.js';
 import { type PreparedRecovery, prepareSalvage, prepareSurvivor } from './prepare-data.js';
 
@@ -55,6 +57,7 @@ export async function chooseSource(
     (warning) => !unread.some(({ node, reason }) => warning === `${node}: ${reason}`),
   );
   const { plan, preview } = source;
+  if ('takePart' in plan && 'original' in preview) checkAfterBuilding(plan, facts, preview);
   const space =
     'takePart' in plan && 'original' in preview
       ? await forecastDiskSpace(linksForNodes(context.connections, plan.takePart), preview.original.bytes)
@@ -95,6 +98,8 @@ async function chooseReadableSource(
     decision = planRecoverySource(disks, { ...salvageInputsOf(survey), hasSurvivorFailed: true });
     if (decision.kind !== 'salvage') return fromSurvivor;
   }
+  // A lack of space must not select a source that loses more writes.
+  checkBeforeBuilding(decision, facts);
   try {
     return await prepare(decision, survey);
   } catch (error) {
@@ -113,20 +118,51 @@ async function prepareSource(
 ): Promise<RecoverySource> {
   const found = { plan, survey, warnings: survey === undefined ? [] : surveyWarnings(survey) };
   if (!('takePart' in plan)) return { ...found, preview: { unreadable: 'the recovery was refused' } };
-  planRecoveryRestore(plan, plan.kind === 'recover' ? withSurvivorSize(facts, plan) : facts);
-  if (plan.kind === 'recover') return { ...found, preview: await previewSurvivor(context, plan) };
+  if (plan.kind === 'recover') {
+    checkBeforeBuilding(plan, facts);
+    return { ...found, preview: await previewSurvivor(context, plan) };
+  }
   const { salvaged, ...preview } = await prepareSalvage(context, plan, survey);
   const grade = salvage.gradeSalvage(salvaged.plan, salvaged.outcome);
   // The operator confirms the plan that worked, so a repeated salvage must not use another.
   return { ...found, plan: { ...plan, best: salvaged.plan, alternatives: [], grade }, preview };
 }
 
-/** Lets the check of the disk space ask for the whole recovery before anything is built. */
-function withSurvivorSize(facts: RestoreFacts, { chosen: { survivor } }: QuorumRecoveryPlan): RestoreFacts {
-  const { data } = survivor.report;
-  if (data.kind !== 'wal' || data.database.kind !== 'read') return facts;
-  const builder = { node: survivor.node, replaysLog: logCatchUpMethod(survivor) === 'replay' };
-  return { ...facts, snapshot: { ...facts.snapshot, bytes: data.database.bytes, builder } };
+/** Estimates the snapshot before anything is built, so that a refusal asks for the space of the whole recovery. */
+function checkBeforeBuilding(plan: RecoveryPlan, facts: RestoreFacts): void {
+  const sizeOn = (node: string) => {
+    const host = facts.nodes.find(({ name }) => name === node);
+    const data = plan.candidates.find(({ survivor }) => survivor.node === node)?.survivor.report.data;
+    const reportedBytes = data?.kind === 'wal' && data.database.kind === 'read' ? data.database.bytes : 0;
+    return (host?.kind === 'linked' ? host.work?.databaseBytes : undefined) ?? reportedBytes;
+  };
+  const node = chosenNode(plan);
+  const bytes = plan.kind === 'recover' ? sizeOn(node) : Math.max(...plan.takePart.map(sizeOn));
+  const replaysLog = plan.kind === 'recover' && logCatchUpMethod(plan.chosen.survivor) === 'replay';
+  planRecoveryRestore(plan, {
+    ...facts,
+    snapshot: { ...facts.snapshot, bytes, builder: { node, replaysLog } },
+  });
+}
+
+/**
+ * Repeats the check with the real size, so that a dry run, which sends no copies, agrees with the recovery.
+ * @param facts the hosts before anything was built
+ */
+function checkAfterBuilding(
+  plan: RecoveryPlan,
+  facts: RestoreFacts,
+  { original, reviewed }: PreparedRecovery,
+): void {
+  const node = chosenNode(plan);
+  const snapshot = {
+    ...facts.snapshot,
+    bytes: reviewed.data.copy.bytes,
+    holder: original.origin === 'received' ? undefined : node,
+    builder: { node, replaysLog: false },
+    isEdited: reviewed.data.edited !== undefined,
+  };
+  planRecoveryRestore(plan, { ...facts, snapshot });
 }
 
 /** A failure must not hide the plan, from which the operator can choose another survivor. */

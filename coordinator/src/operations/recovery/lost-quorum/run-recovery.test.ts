@@ -47,7 +47,7 @@ it.each([
   [
     'a disk has no space for the snapshot',
     { freeBytes: restoreReserveBytes + 9 },
-    'cannot start the recovery',
+    'cannot start the recovery; no data was moved',
   ],
 ])('moves no data if %s', async (_, change, message) => {
   const { execute } = await fake.plan(recovery(fake));

@@ -95,7 +95,8 @@ async function prepareRestore(
   });
   const facts = await withCurrentHosts(cluster, record, connections, context.facts);
   const snapshot = { ...facts.snapshot, bytes: reviewed.data.copy.bytes, content };
-  return { ...planRecoveryRestore(plan, { ...facts, snapshot }), reviewed, content, survivors };
+  const refused = 'cannot start the recovery; no data was moved';
+  return { ...planRecoveryRestore(plan, { ...facts, snapshot }, refused), reviewed, content, survivors };
 }
 
 function hasSameLog(confirmed: RecoveryPlan, now: RecoveryPlan): boolean {

@@ -5,7 +5,7 @@ const mebibyte = 1024 ** 2;
 const snapshot = { bytes: 150 * mebibyte, content: undefined };
 
 function askedFor(free: number, change: Partial<SnapshotSpace> = {}, otherDisk = 0): string | undefined {
-  const work = { otherDiskBytes: otherDisk * mebibyte, memberCopyBytes: 700 * mebibyte };
+  const work = { otherDiskBytes: otherDisk * mebibyte, memberCopyBytes: 700 * mebibyte, databaseBytes: 0 };
   const node = { name: 'n0', dataDir: '/data', freeBytes: free * mebibyte, work };
   const [refusal] = diskSpaceRefusals(node, { ...snapshot, ...change });
   return refusal && /at least ([\d.]+) MiB/.exec(refusal.next)![1];
@@ -24,21 +24,22 @@ test.each<[string, number, Partial<SnapshotSpace>, number, string | undefined]>(
   expect(askedFor(free, change, otherDisk)).toBe(expected);
 });
 
-test('the plan says what remains, warns if that is less than etcd needs, and names the displaced backups', () => {
+test('the plan says what remains, warns if that is too little for etcd or for snapshots, and names the displaced backups', () => {
   const displaced = [
     { kind: 'snapshot', path: '/snapshots/old.snapshot.db' },
     { kind: 'log', path: '/snapshots/log/1' },
   ];
   const { remaining, warnings } = describeForecasts(
     [
-      { node: 'n0', remainingBytes: 200 * mebibyte, displaced },
-      { node: 'n1', remainingBytes: 900 * mebibyte, displaced: [] },
+      { node: 'n0', remainingBytes: 200 * mebibyte, snapshotMissingBytes: 0, displaced },
+      { node: 'n1', remainingBytes: 900 * mebibyte, snapshotMissingBytes: 68 * mebibyte, displaced: [] },
     ],
     snapshot.bytes,
   );
   expect(remaining).toBe('free disk space afterward: 200 MiB on n0, 900 MiB on n1');
   expect(warnings).toEqual([
     expect.stringContaining('only 200 MiB on n0 will remain free, but etcd needs 406 MiB'),
+    expect.stringContaining('snapshots will then lack disk space; add 100 MiB on n1,'),
     expect.stringMatching(/n0 will then delete: old.snapshot.db, archived log$/),
   ]);
 });

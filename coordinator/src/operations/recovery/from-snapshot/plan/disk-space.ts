@@ -1,12 +1,14 @@
 /** Decides whether a host has the disk space for a restore, and describes what remains afterward. */
-import { etcdReserveBytes, formatBytes, restoreReserveBytes } from '@etcd-agent/protocol';
+import { adviceMarginBytes, etcdReserveBytes, formatBytes, restoreReserveBytes } from '@etcd-agent/protocol';
 
 export interface NodeSpace {
   readonly name: string;
   readonly dataDir: string;
   readonly freeBytes: number;
   /** Undefined for an older agent. */
-  readonly work?: { readonly otherDiskBytes: number; readonly memberCopyBytes: number } | undefined;
+  readonly work?:
+    | { readonly otherDiskBytes: number; readonly memberCopyBytes: number; readonly databaseBytes: number }
+    | undefined;
 }
 
 export interface SnapshotSpace {
@@ -17,21 +19,21 @@ export interface SnapshotSpace {
   readonly holder?: string | undefined;
   /** The node whose data will become the snapshot, and whether its log must be replayed for that. */
   readonly builder?: { readonly node: string; readonly replaysLog: boolean } | undefined;
+  /** Set once it is known that the builder also stores an edited copy. */
+  readonly isEdited?: boolean;
 }
 
 export interface SpaceForecast {
   readonly node: string;
   readonly remainingBytes: number;
+  readonly snapshotMissingBytes: number;
   readonly displaced: readonly { readonly kind: string; readonly path: string }[];
 }
-
-/** Other programs keep writing while the operator frees up space. */
-const marginBytes = 32 * 1024 ** 2;
 
 /** Refuses only below the least that could work, but asks for the most that the command may need, so that it asks once. */
 export function diskSpaceRefusals(
   { name, dataDir, freeBytes, work }: NodeSpace,
-  { bytes, content, holder, builder }: SnapshotSpace,
+  { bytes, content, holder, builder, isEdited }: SnapshotSpace,
 ): { what: string; next: string }[] {
   const restoredBytes = bytes + restoreReserveBytes;
   const hasOtherDisk = (neededBytes: number) => work === undefined || work.otherDiskBytes >= neededBytes;
@@ -39,10 +41,11 @@ export function diskSpaceRefusals(
   const isBuilder = builder?.node === name && content === undefined;
   const replayBytes = isBuilder && builder.replaysLog ? (work?.memberCopyBytes ?? 0) : 0;
   const buildBytes = hasOtherDisk(replayBytes) ? 0 : replayBytes;
-  const leastBytes = Math.max(restoredBytes + (holder === name ? 0 : copyBytes), buildBytes);
+  const copies = (holder === name ? 0 : 1) + (isBuilder && isEdited ? 1 : 0);
+  const leastBytes = Math.max(restoredBytes + copies * copyBytes, buildBytes);
   if (freeBytes >= leastBytes) return [];
   // The host that has or builds the snapshot may also need an edited copy.
-  const mostBytes = Math.max(restoredBytes + (isBuilder ? 2 : 1) * copyBytes, buildBytes) + marginBytes;
+  const mostBytes = Math.max(restoredBytes + (isBuilder ? 2 : 1) * copyBytes, buildBytes) + adviceMarginBytes;
   return [
     {
       what: `${name} has ${formatBytes(freeBytes)} free on the file system that contains ${dataDir}, but the restore needs ${formatBytes(mostBytes)} in addition to the existing data`,
@@ -62,6 +65,12 @@ export function describeForecasts(forecasts: readonly SpaceForecast[], dbSizeByt
   const sizes = (some: readonly SpaceForecast[]) =>
     some.map(({ node, remainingBytes }) => `${formatBytes(remainingBytes)} on ${node}`).join(', ');
   const short = forecasts.filter(({ remainingBytes }) => remainingBytes < reserveBytes);
+  const missing = forecasts
+    .filter(({ snapshotMissingBytes }) => snapshotMissingBytes > 0)
+    .map(
+      ({ node, snapshotMissingBytes }) =>
+        `${formatBytes(snapshotMissingBytes + adviceMarginBytes)} on ${node}`,
+    );
   const displaced = forecasts.flatMap(({ node, displaced: items }) => {
     const names = items.map(({ kind, path }) =>
       kind === 'log' ? 'archived log' : path.slice(path.lastIndexOf('/') + 1),
@@ -76,6 +85,11 @@ export function describeForecasts(forecasts: readonly SpaceForecast[], dbSizeByt
         ? []
         : [
             `only ${sizes(short)} will remain free, but etcd needs ${formatBytes(reserveBytes)}, and stops if the disk fills up; free up disk space there first`,
+          ]),
+      ...(missing.length === 0
+        ? []
+        : [
+            `scheduled snapshots will then lack disk space; add ${missing.join(', ')}, or lower snapshots.minFreeBytes`,
           ]),
       ...displaced,
     ],

@@ -93,10 +93,11 @@ function logEnds(inputs: RecoveryInputs): RaftPosition[] {
 }
 
 /** Plans the restore that completes the recovery. Throws Failure if a precondition is not met. */
-export function planRecoveryRestore({ givenUp }: RecoveryPlan, facts: RestoreFacts) {
-  const plan = requireRestorable(
-    { ...facts, without: givenUp, leaveOut: '--without' },
-    'cannot start the recovery',
-  );
+export function planRecoveryRestore(
+  { givenUp }: RecoveryPlan,
+  facts: RestoreFacts,
+  what = 'cannot start the recovery',
+) {
+  const plan = requireRestorable({ ...facts, without: givenUp, leaveOut: '--without' }, what);
   return { ...plan, revisions: facts.revisions };
 }
