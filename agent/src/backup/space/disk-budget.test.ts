@@ -170,6 +170,7 @@ test('a forecast counts the working copies as free, and names the backups that t
   node.freeBytes = snapshotReserveBytes(bytes, 0) + request.addedBytes;
   expect(await budget.forecast(request)).toEqual({
     remainingBytes: node.freeBytes + bytes - 5_000,
+    snapshotMissingBytes: 0,
     displaced: [],
   });
   node.freeBytes -= 1;
@@ -177,6 +178,21 @@ test('a forecast counts the working copies as free, and names the backups that t
     { kind: 'snapshot', path: store.pathOf(older) },
   ]);
   expect(await store.list()).toContainEqual(newest);
+});
+
+test('if no snapshot fits, a backup gives way only to a log that has a snapshot to start from', async () => {
+  const { node, store, older, newest, budget, enforce } = await setUp();
+  const minFreeBytes = 1024 ** 3;
+  node.changeSpec({ snapshots: { ...node.spec.snapshots, continuous: true, minFreeBytes } });
+  node.freeBytes = etcdReserveBytes(dbSizeBytes) + minFreeBytes - 1;
+  expect(await budget.forecast({ addedBytes: 0, dbSizeBytes })).toMatchObject({
+    snapshotMissingBytes: 2 * dbSizeBytes + 1 - older.bytes - newest.bytes,
+    displaced: [],
+  });
+  expect(await enforce()).toEqual([older, newest]);
+  const history = historyIdOf(node.spec.cluster);
+  await writeBaseMarker(store, { history, index: 20, revision: 2, sha256: newest.sha256 }, node.files);
+  expect(await enforce()).toEqual([newest]);
 });
 
 test.each([

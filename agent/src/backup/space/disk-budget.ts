@@ -23,6 +23,7 @@ import type { AgentHost } from '../../host/agent-host.js';
 import { deviceOf } from '../../member/data/file-systems.js';
 import { findQuarantines } from '../disk-report/disk-report.js';
 import type { Archiver } from '../history/archiver.js';
+import { listBaseSnapshots } from '../history/base-snapshots.js';
 import type { SpaceBudget } from '../snapshots/schedule.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
 import {
@@ -81,23 +82,37 @@ export class DiskBudget implements SpaceBudget {
       (await files.freeBytes(path)) + (await copies.bytesOn(path, await copies.list()));
     const remainingBytes = Math.max(0, (await freeAfter(spec.etcd.dataDir)) - addedBytes);
     const dbSizeBytes = restoredBytes || this.planned.dbSizeBytes;
-    const displace = async () => {
+    const forecastBackups = async () => {
       const store = await this.snapshots.store();
       const { needs, isShared, snapshots } = await this.inventory(spec, await store.list(), dbSizeBytes);
-      const logs = await logDiskItems(this.host, store, snapshots, '');
+      const backups = [...snapshots, ...(await logDiskItems(this.host, store, snapshots, ''))];
       const quarantines = isShared ? await quarantineDiskItems(this.host, spec) : [];
-      const backups = [...snapshots, ...logs].map((item) => ({ ...item, retention: 'history' as const }));
       const freeBytes = isShared ? remainingBytes : await freeAfter(store.directory);
-      // Without space for a new snapshot, the newest one stays protected.
-      const isReplaced = freeBytes + totalBytes(backups) - dbSizeBytes >= needs.snapshotBytes;
-      const items = [...(spec.snapshots && isReplaced ? backups : [...snapshots, ...logs]), ...quarantines];
-      const newBytes = spec.snapshots ? dbSizeBytes : 0;
-      const plans = [newBytes, 0].map((takenBytes) =>
-        planDiskCleanup(freeBytes - takenBytes, items, { ...needs, isSnapshotStarting: takenBytes === 0 }),
-      );
-      return [...new Set(plans.flatMap(({ remove }) => remove))].map(({ kind, path }) => ({ kind, path }));
+      const newestBytes = totalBytes(snapshots.filter(({ retention }) => retention === 'protected'));
+      const removable = [...backups, ...quarantines].filter(({ retention }) => retention !== 'protected');
+      const spareBytes = freeBytes + totalBytes(removable) - needs.snapshotBytes;
+      const isReplaced = spec.snapshots !== undefined && spareBytes >= 0;
+      const before = planDiskCleanup(freeBytes, [...backups, ...quarantines], {
+        ...needs,
+        archiveBytes: 0,
+        isSnapshotStarting: true,
+      });
+      // The newest snapshot stays protected until a new one exists.
+      const replaced = backups.map((item) => ({ ...item, retention: 'history' as const }));
+      const after = planDiskCleanup(freeBytes - dbSizeBytes, [...replaced, ...quarantines], {
+        ...needs,
+        isSnapshotStarting: false,
+      });
+      const removed = [...before.remove, ...(isReplaced ? after.remove : [])];
+      // A larger database needs more than the space of the snapshot that it replaces.
+      const missingBytes = Math.max(0, dbSizeBytes - newestBytes) - spareBytes;
+      return {
+        snapshotMissingBytes: spec.snapshots ? Math.max(0, missingBytes) : 0,
+        displaced: [...new Map(removed.map(({ kind, path }) => [path, { kind, path }])).values()],
+      };
     };
-    return { remainingBytes, displaced: (await displace().catch(ignoreErrors(FileError))) ?? [] };
+    const outlook = await forecastBackups().catch(ignoreErrors(FileError));
+    return { remainingBytes, snapshotMissingBytes: 0, displaced: [], ...outlook };
   }
 
   async enforce(
@@ -169,7 +184,11 @@ export class DiskBudget implements SpaceBudget {
     const others = [...temporary, ...(isShared ? localItems : [])];
     const isShort = freeBytes < Math.max(needs.etcdBytes, needs.snapshotBytes);
     const logs = isShort ? await logDiskItems(this.host, store, snapshots, historyIdOf(spec.cluster)) : [];
-    const plan = planDiskCleanup(freeBytes, [...snapshots, ...logs, ...others], needs);
+    // Until its first snapshot, as after a restore, the current log cannot be replayed and is not worth a backup.
+    const bases = isShort ? await listBaseSnapshots(store, this.host.files) : [];
+    const hasBase = bases.some(({ history }) => history === historyIdOf(spec.cluster));
+    const archiveBytes = hasBase ? needs.archiveBytes : 0;
+    const plan = planDiskCleanup(freeBytes, [...snapshots, ...logs, ...others], { ...needs, archiveBytes });
     this.reclaimableBytes = plan.reclaimableBytes;
 
     const logBytes = isShort ? totalBytes(logs) : this.archiver.storedBytes();
