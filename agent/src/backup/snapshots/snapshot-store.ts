@@ -11,7 +11,8 @@
  *       trial/              a test restore or a replay in progress
  *
  * A directory that the topology names has a different layout; see layout/shared-layout.ts.
- * A file without valid metadata may not be the agent's, so it is never used or deleted.
+ * A file without valid metadata may not be the agent's, so it is never used, and is deleted only if it has the name
+ * of a working copy.
  */
 import { join } from 'node:path';
 import type { SnapshotDigestResult } from '@etcd-agent/etcd';
@@ -40,6 +41,10 @@ import type { Ownership } from './plan/backup-owner.js';
 import { type FoundDefect, type SnapshotMark, SnapshotMarks } from './retention/snapshot-marks.js';
 
 const testedVersionsSchema = z.record(z.string(), z.string());
+
+/** Captures the start of the SHA-256. In a shared directory, the node's ID follows it. */
+const workingCopyName =
+  /^(?:received|database|aside|edited|partial|log)-([0-9a-f]{12})(?:\.[0-9a-f]{12})?\.snapshot\.db$/;
 
 export type DefectiveSnapshot = StoredSnapshot & { readonly mark: SnapshotMark };
 
@@ -128,6 +133,22 @@ export class SnapshotStore {
     return found.sort().slice(-storedSnapshotsMax);
   }
 
+  /** Returns this node's working copies whose metadata is damaged or missing. */
+  async listOrphans(): Promise<{ name: string; hashPrefix: string }[]> {
+    const { files, directory } = this;
+    const found = [];
+    for (const name of (await files.exists(directory)) ? await files.list(directory) : []) {
+      const hashPrefix = workingCopyName.exec(name)?.[1];
+      if (hashPrefix !== undefined && (await this.isOrphan(name))) found.push({ name, hashPrefix });
+    }
+    return found;
+  }
+
+  /** Does nothing if a new copy has replaced the file meanwhile. */
+  async removeOrphan(name: string): Promise<void> {
+    if (await this.isOrphan(name)) await this.remove({ name });
+  }
+
   /** Returns the paths that are kept because their owner is uncertain. */
   async listUncertain(): Promise<string[]> {
     const entries = (await this.listRestorable()).filter(({ ownership }) => ownership.kind === 'uncertain');
@@ -195,6 +216,7 @@ export class SnapshotStore {
       (await this.files.exists(this.pathOf(snapshot)))
     )
       throw new Fault('failed', `${this.pathOf(snapshot)} already exists with other contents`);
+    if (await this.isOrphan(name)) await this.files.remove(this.pathOf(snapshot));
     await this.writeMetadata(snapshot);
     await this.files.move(from, this.pathOf(snapshot));
     await this.marks.remove(this.pathOf(snapshot));
@@ -307,12 +329,17 @@ export class SnapshotStore {
    * Deletes a snapshot and its metadata. The snapshot is deleted first, so an interruption leaves only a harmless
    * metadata file behind. Does nothing unless this node owns the snapshot.
    */
-  async remove(snapshot: StoredSnapshot): Promise<void> {
+  async remove(snapshot: Pick<StoredSnapshot, 'name'>): Promise<void> {
     if (!(await this.owns(snapshot))) return;
     await this.files.remove(this.pathOf(snapshot));
     await this.metadataFile(snapshot.name).save(undefined);
     await this.marks.remove(this.pathOf(snapshot));
     await this.layout.release(snapshot.name);
+  }
+
+  private async isOrphan(name: string): Promise<boolean> {
+    if (!workingCopyName.test(name) || !(await this.owns({ name }))) return false;
+    return (await this.metadataFile(name).read()) === undefined && this.files.exists(this.pathOf({ name }));
   }
 
   private ownershipOf({ name }: Pick<StoredSnapshot, 'name'>): Promise<Ownership> {

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { copyFileSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { BackupNode } from '../../testing/backup-node.js';
 import { Snapshots } from '../snapshots.js';
@@ -122,4 +122,31 @@ test('the snapshot of an unfinished restore is kept without a request', async ()
   const { node, copies, sha256, uses } = await setUp();
   node.changeSpec({ hold: { kind: 'restore', id: operation, snapshot: { sha256 } } });
   expect([await copies.evict(), await uses()]).toEqual([false, ['operation']]);
+});
+
+test.each([
+  ['missing', (path: string) => rmSync(path)],
+  ['empty', (path: string) => writeFileSync(path, '')],
+])('a copy whose metadata is %s is a leftover, and an upload replaces it', async (_, damage) => {
+  const { node, snapshots, copies, backup, uses } = await setUp();
+  const store = await snapshots.store();
+  await copies.evict();
+  const { sha256, at } = backup;
+  const name = `received-${sha256.slice(0, 12)}.snapshot.db`;
+  const receive = async () => {
+    const part = `${store.directory}/upload.part`;
+    copyFileSync(store.pathOf(backup), part);
+    await store.add(part, { name, at, origin: 'received' });
+    damage(store.pathOf({ name }).replace(/db$/, 'json'));
+  };
+  await receive();
+  await receive();
+  damage(store.pathOf(backup).replace(/db$/, 'json'));
+  node.nowMs += reconnectMsMax;
+  expect(await uses()).toEqual(['leftover']);
+  node.changeSpec({ hold: { kind: 'restore', id: operation, snapshot: { sha256 } } });
+  expect(await uses()).toEqual(['operation']);
+  node.changeSpec({ hold: undefined });
+  await copies.evict();
+  expect(node.listFiles(/\.db$/)).toEqual([expect.stringContaining(backup.name)]);
 });

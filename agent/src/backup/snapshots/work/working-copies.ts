@@ -17,7 +17,7 @@ import { copyUse, type KeptCopies, keptReason } from './plan/copy-use.js';
 export interface WorkingCopy {
   readonly path: string;
   readonly bytes: number;
-  /** Undefined for a file that a task is building. */
+  /** Undefined for a file that a task is building, and only a prefix for one without metadata. */
   readonly sha256: string | undefined;
   readonly use: WorkingCopyUse;
   /** The time since a command last used it, by the monotonic clock, so that a clock step deletes nothing. */
@@ -206,6 +206,11 @@ export class WorkingCopies {
       const { bytes, sha256, origin } = snapshot;
       if (origin !== 'received') continue;
       found.push({ path: store.pathOf(snapshot), bytes, sha256, remove: () => store.remove(snapshot) });
+    }
+    for (const { name, hashPrefix } of await store.listOrphans()) {
+      const path = store.pathOf({ name });
+      const bytes = await fileBytes(files, path);
+      found.push({ path, bytes, sha256: hashPrefix, remove: () => store.removeOrphan(name) });
     }
     for (const name of (await files.exists(store.uploadDir)) ? await files.list(store.uploadDir) : []) {
       if (!name.endsWith('.part')) continue;

@@ -11,20 +11,23 @@ export interface KeptCopies {
 /** Outlasts the coordinator's attempts to reconnect. */
 export const reconnectMsMax = 75_000;
 
-/** A kept copy needs no release: it lapses with the spec that ends or replaces its operation. */
+/**
+ * A kept copy needs no release: it lapses with the spec that ends or replaces its operation.
+ * @param sha256 the hash, or a prefix of it
+ */
 export function keptReason(
   sha256: string | undefined,
   spec: Pick<MemberSpec, 'generation' | 'hold' | 'cluster'> | undefined,
   kept: KeptCopies | undefined,
 ): KeptCopy['reason'] | undefined {
-  if (spec === undefined) return undefined;
+  if (spec === undefined || sha256 === undefined) return undefined;
   const { generation, hold, cluster } = spec;
-  if (hold?.kind === 'restore' && hold.snapshot.sha256 === sha256) return 'operation';
+  if (hold?.kind === 'restore' && hold.snapshot.sha256.startsWith(sha256)) return 'operation';
   if (kept === undefined) return undefined;
   const isUnfinished = generation <= kept.generation || hold?.id === kept.operation;
   const isNeeded = ({ reason }: KeptCopy) =>
     isUnfinished || (reason === 'survivor' && cluster.bootstrapId === kept.operation);
-  return kept.copies.find((copy) => copy.sha256 === sha256 && isNeeded(copy))?.reason;
+  return kept.copies.find((copy) => copy.sha256.startsWith(sha256) && isNeeded(copy))?.reason;
 }
 
 /** @param idleMs the time since a command that uses the copy was last connected, or undefined while one is */
