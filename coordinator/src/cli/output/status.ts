@@ -68,7 +68,7 @@ function summaryLines(diagnosis: Diagnosis): string[] {
     ...(record.leaving === undefined
       ? []
       : [`to be removed once every new node has joined: ${record.leaving.join(', ')}`]),
-    ...scheduledSnapshotLines(snapshots, isComplete),
+    ...scheduledSnapshotLines(snapshots, isComplete, record.underWay !== undefined),
     ...uploadStatusLines(uploads, isComplete),
     ...logArchiveLines(archive),
     ...quarantineLines(diskBudgets),

@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest';
 import { snapshotsSchema } from '../../../store/topology/schema/snapshot-settings.js';
-import { type SnapshotScheduleEvent, scheduledSnapshots } from './scheduled-snapshots.js';
+import {
+  type SnapshotScheduleEvent,
+  scheduledSnapshotLines,
+  scheduledSnapshots,
+} from './scheduled-snapshots.js';
 
 const hourMs = 3_600_000;
 const hourly = snapshotsSchema.parse({ every: '1h' });
@@ -87,4 +91,10 @@ test.each<[string, boolean, Situation]>([
   ['takes more than 15 minutes', true, { unchanged: 0.26 }],
 ])('if the first snapshot after a restore %s, it is overdue: %s', (_, overdue, situation) => {
   expect(evaluate(situation, true)).toMatchObject({ overdue, noneSinceRestore: true });
+});
+
+test('an unfinished restore is not reported as a cluster without snapshots', () => {
+  expect(scheduledSnapshotLines(evaluate({ unchanged: 0 }), true, true)).toEqual([
+    'snapshots: every 1h; postponed until the operation has finished',
+  ]);
 });

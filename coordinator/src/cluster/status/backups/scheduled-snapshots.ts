@@ -122,10 +122,14 @@ export function noSnapshotText(isComplete: boolean): string {
   return isComplete ? 'none yet' : 'the newest is unknown, because not all agents respond';
 }
 
+/** @param isReplacingData true during an unfinished restore, undo or recovery, when no stored snapshot counts */
 export function scheduledSnapshotLines(
   { every, newest, overdue, noneSinceRestore }: SnapshotScheduleStatus,
   isComplete: boolean,
+  isReplacingData: boolean,
 ): string[] {
+  if (every !== null && newest === null && isReplacingData)
+    return [`snapshots: every ${every}; postponed until the operation has finished`];
   const age =
     newest === null
       ? noSnapshotText(isComplete)

@@ -2,6 +2,7 @@
 
 import {
   type Action,
+  adviceMarginBytes,
   commandAction,
   formatBytes,
   isArchiveUnrestorable,
@@ -34,7 +35,7 @@ export function findBackupProblems(summary: ClusterSummary): ClusterProblem[] {
   const isBlocked = able.every((name) => full.some(({ node }) => node === name));
   return [
     ...findNoSpaceForSnapshot(full, isBlocked),
-    ...findOverdueSnapshots(summary).filter(({ id }) => !isBlocked || id !== 'snapshotPending'),
+    ...findOverdueSnapshots(summary, full).filter(({ id }) => !isBlocked || id !== 'snapshotPending'),
     ...findFailingUploads(summary),
     ...findArchiveProblems(summary, able),
     ...findShortRetention(summary),
@@ -43,9 +44,13 @@ export function findBackupProblems(summary: ClusterSummary): ClusterProblem[] {
 
 const backupBlockers = ['snapshotDirUnavailable', 'diskStalled', 'rejoinDataGone', 'resumeRepair'];
 
-function findOverdueSnapshots({
-  snapshots: { overdue, newest, noneSinceRestore, failures },
-}: ClusterSummary): ClusterProblem[] {
+/** Part of the message with which the agents of every release report too little space. */
+const spaceShortageText = 'and minFreeBytes require';
+
+function findOverdueSnapshots(
+  { snapshots: { overdue, newest, noneSinceRestore, failures } }: ClusterSummary,
+  full: readonly DiskBudgetRow[],
+): ClusterProblem[] {
   const wait = waitAction('the agents take one as soon as they can');
   if (!overdue) {
     const consequence = 'The older snapshots have the previous data';
@@ -61,17 +66,26 @@ function findOverdueSnapshots({
       : [];
   }
   const nodes = failures.map(({ node }) => node);
+  const short = failures.filter(({ message }) => message.includes(spaceShortageText)).map(({ node }) => node);
+  const failing = nodes.filter((node) => !short.includes(node));
+  // The amount in an agent's event is older than the one in `retentionShort`, and covers only one snapshot.
+  const details = failures.map(({ node, message }) =>
+    short.includes(node) && full.some((budget) => budget.node === node)
+      ? `${node}: there is no disk space for the next snapshot`
+      : `${node}: ${message}`,
+  );
+  const addSpace = taskAction(short, 'add the missing disk space; the agents then retry');
+  const fix =
+    nodes.length === 0 ? unblockSnapshot() : taskAction(failing, 'fix that error; the agents then retry');
   const period = newest === null && failures.length > 0 ? 'yet' : `for ${snapshotGracePeriods} intervals`;
   return [
     problemOf('snapshotsOverdue', {
       nodes,
       severity: 'warning',
       cause: `scheduled snapshots are overdue: ${noneSinceRestore ? noSnapshotSinceRestoreText : `no snapshot has succeeded ${period}`}`,
-      detail: failures.map(({ node, message }) => `${node}: ${message}`).join('\n'),
+      detail: details.join('\n'),
       consequence: losesMore,
-      actions: [
-        nodes.length === 0 ? unblockSnapshot() : taskAction(nodes, 'fix that error; the agents then retry'),
-      ],
+      actions: short.length === 0 ? [fix] : [addSpace, ...(failing.length === 0 ? [] : [fix])],
     }),
   ];
 }
@@ -174,10 +188,10 @@ function findNoSpaceForSnapshot(full: readonly DiskBudgetRow[], isBlocked: boole
   const nodes = short.map(({ node }) => node);
   const details = short.map(({ node, directory, missingBytes, next }) => {
     const margin = next ? `; snapshots.minFreeBytes reserves ${formatBytes(next.minFreeBytes)}` : '';
-    return `${node} needs ${formatBytes(next?.missingBytes ?? missingBytes)} more in ${directory}${margin}`;
+    return `${node} needs ${formatBytes(next ? next.missingBytes + adviceMarginBytes : missingBytes)} more in ${directory}${margin}`;
   });
   const mayLowerMargin = short.every(
-    ({ next }) => next === undefined || next.missingBytes <= next.minFreeBytes,
+    ({ next }) => next === undefined || next.missingBytes + adviceMarginBytes <= next.minFreeBytes,
   );
   const alternative = mayLowerMargin ? ', or lower snapshots.minFreeBytes by as much' : '';
   return [

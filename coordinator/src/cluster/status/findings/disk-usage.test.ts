@@ -44,10 +44,21 @@ describe('a disk without space for the next snapshot', () => {
     const { exit, problems } = diagnosisOf(everyNode(short), { scheduleHistory }, settings);
     expect(exit).toBe('degraded');
     expect(problems.map(({ id }) => id)).not.toContain('snapshotPending');
-    expect(problems[0]!.detail).toContain('n0 needs 110 MiB more in /s');
+    expect(problems[0]!.detail).toContain('n0 needs 142 MiB more in /s');
     expect(problems[0]!.action.text).toMatch(
       /add that disk space, or lower snapshots.minFreeBytes by as much$/,
     );
+  });
+
+  test('is reported with one amount, even if snapshots are overdue', () => {
+    const message =
+      'the snapshot directory has 1.20 GiB free, but a snapshot, its test restore and minFreeBytes require 1.29 GiB; add 95.0 MiB';
+    const agents = [{ node: 'n0', events: [{ kind: 'waiting', message, ageMs: 0 } as const] }];
+    const scheduleHistory = { unchangedMs: 1, isComplete: true, isRestored: true, agents };
+    const { problems } = diagnosisOf(everyNode(short), { scheduleHistory }, settings);
+    const overdue = problems.find(({ id }) => id === 'snapshotsOverdue')!;
+    expect(overdue.detail).toBe('n0: there is no disk space for the next snapshot');
+    expect(actionTexts(overdue)).toEqual([expect.stringContaining('add the missing disk space')]);
   });
 
   test('is resolved as soon as a low enough minFreeBytes is applied', () => {
