@@ -35,6 +35,22 @@ export function rerunCommandWithArgument(typed: string, other: string, ...more: 
   return commandOf(argsWith(typed, other), more);
 }
 
+/** Arguments with which a command does less than the typed one, which is probably what the operator meant. */
+export interface NarrowerForm {
+  readonly replacements: readonly { readonly typed: string; readonly other: string }[];
+  /** What only the typed command does, as in "also deletes the other paths". */
+  readonly risk: string;
+}
+
+/** Like `rerunCommandWithoutDryRun`, but offers the narrower form first. */
+export function rerunNarrowerFirst(form: NarrowerForm | undefined, ...more: readonly string[]): string {
+  const typedCommand = commandOf(commandArgs, more, false);
+  if (form === undefined) return typedCommand;
+  const words = form.replacements.reduce((all, { typed, other }) => argsWith(typed, other, all), commandArgs);
+  const narrower = commandOf(words, more, false);
+  return narrower === typedCommand ? typedCommand : `${narrower}\nor: ${typedCommand}   # ${form.risk}`;
+}
+
 /** Makes `rerunCommand` repeat an option with the value that it resolved to. */
 export function pinRerunOption(option: string, value: string): void {
   commandArgs = argsWithOption(option, value);
@@ -56,14 +72,14 @@ function argsWithOption(option: string, value: string): string[] {
   );
 }
 
-function argsWith(typed: string, resolved: string): string[] {
-  const isOption = commandArgs.some((word) => /^--from(=|$)/.test(word));
-  const at = commandArgs.findIndex((word, index) => {
-    const previous = commandArgs[index - 1] ?? '';
+function argsWith(typed: string, resolved: string, words = commandArgs): string[] {
+  const isOption = words.some((word) => /^--from(=|$)/.test(word));
+  const at = words.findIndex((word, index) => {
+    const previous = words[index - 1] ?? '';
     if (isOption) return word === `--from=${typed}` || (word === typed && previous === '--from');
     return word === typed && !/^--(state|confirm|on|\w+-file)$/.test(previous);
   });
-  return commandArgs.map((word, index) => (index === at ? word.slice(0, -typed.length) + resolved : word));
+  return words.map((word, index) => (index === at ? word.slice(0, -typed.length) + resolved : word));
 }
 
 /**

@@ -1,7 +1,12 @@
 /** Gets confirmation from the operator, through either command-line flags or a prompt. */
 
 import { shellQuote } from '../../base/advice/shell-quote.js';
-import { rerunCommand, rerunCommandWithOption } from '../../base/advice/suggested-commands.js';
+import {
+  type NarrowerForm,
+  rerunCommand,
+  rerunCommandWithOption,
+  rerunNarrowerFirst,
+} from '../../base/advice/suggested-commands.js';
 import type { Terminal } from '../../base/context.js';
 import type { Remedy } from '../../base/failure.js';
 import { Failure } from '../../base/failure.js';
@@ -21,7 +26,7 @@ export function isConfirmedByFlags(confirmation: Confirmation, { yes = false, co
   throw new Failure({
     exit: 'usage',
     what: 'this command requires the cluster name in addition to --yes',
-    ...needsNameAdvice({ cluster: name }),
+    ...needsNameAdvice(name, confirmation.narrower),
   });
 }
 
@@ -35,7 +40,7 @@ export function refuseWrongName(confirm: string | undefined, name: string): void
  * operator types the wrong cluster name.
  */
 export async function promptForConfirmation(
-  { question, name, nameWithYes = name }: Confirmation,
+  { question, name, nameWithYes = name, narrower }: Confirmation,
   { prompt }: Terminal,
 ): Promise<boolean> {
   if (prompt === undefined)
@@ -44,7 +49,7 @@ export async function promptForConfirmation(
       what: 'this command requires confirmation, but no terminal is available',
       ...(nameWithYes === undefined
         ? { next: rerunCommand('--yes') }
-        : needsNameAdvice({ cluster: nameWithYes })),
+        : needsNameAdvice(nameWithYes, narrower)),
     });
   if (name === undefined) return /^y(es)?$/i.test((await prompt(`${question} [y/N] `)).trim());
   const typed = (await prompt(`${question}\nType the name of the cluster (${name}) to continue: `)).trim();
@@ -77,6 +82,6 @@ function wrongName(typed: string, name: string): Failure {
   });
 }
 
-function needsNameAdvice({ cluster }: { cluster: string }): Remedy {
-  return { next: rerunCommand('--yes', '--confirm', shellQuote(cluster)) };
+function needsNameAdvice(cluster: string, narrower: NarrowerForm | undefined): Remedy {
+  return { next: rerunNarrowerFirst(narrower, '--yes', '--confirm', shellQuote(cluster)) };
 }

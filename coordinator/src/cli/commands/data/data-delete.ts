@@ -3,7 +3,7 @@
 import { kubernetes } from '@etcd-agent/etcd';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
+import { coordinator, rerunNarrowerFirst } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import type { DeleteKeysResult } from '../../../operations/data/keys/delete-keys.js';
@@ -12,6 +12,7 @@ import {
   type PrefixKeyCount,
   type UndoSnapshot,
   undoDeletionNotes,
+  withFinalSlashes,
 } from '../../../operations/data/keys/delete-prefixes.js';
 import { runChange } from '../../../operations/runner/run-change.js';
 import type { CliOptions } from '../../definitions/index.js';
@@ -39,7 +40,7 @@ export async function dataDeleteHandler(
     document: { kind: 'DataDelete', outcome: flags.dryRun ? 'planned' : 'nothing', counts, warnings },
     table: countTable(counts),
     notes: flags.dryRun
-      ? [...warningLines(warnings), ...outcome.notes, nextStep(rerunCommandWithoutDryRun())]
+      ? [...warningLines(warnings), ...outcome.notes, nextStep(rerunNarrowerFirst(withFinalSlashes(counts)))]
       : ['there is nothing to delete'],
   };
 }

@@ -1,11 +1,13 @@
 import { EtcdError } from '@etcd-agent/etcd';
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { setCommandArgs } from '../../../base/advice/suggested-commands.js';
 import { silentContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { certifiedCluster } from '../../../testing/certified-cluster.js';
 import { FakeKeyspace } from '../../../testing/fake-keyspace.js';
 import type { TakenSnapshot } from '../../backup/snapshots/take-snapshot.js';
 import * as takeSnapshotModule from '../../backup/snapshots/take-snapshot.js';
+import { promptForConfirmation } from '../../runner/confirm.js';
 import { deletePrefixesChange } from './delete-prefixes.js';
 import * as failoverKeyClientModule from './failover-key-client.js';
 
@@ -114,5 +116,17 @@ it('names the snapshot if etcd fails during the deletion', async () => {
   keys.client.deleteRange = () => Promise.reject(new EtcdError('noLeader', '', ''));
   await expect(run(change)).rejects.toMatchObject({
     parts: { next: expect.stringContaining('--from saved.db') },
+  });
+});
+
+it('suggests the final slash first if a prefix matches other paths', async () => {
+  const { outline, change } = await setUp(['/app']);
+  setCommandArgs(['data', 'delete', '/app']);
+  onTestFinished(() => setCommandArgs([]));
+  const { confirmation } = await outline(change);
+  await expect(promptForConfirmation(confirmation!, { show() {}, prompt: undefined })).rejects.toMatchObject({
+    parts: {
+      next: expect.stringMatching(/delete \/app\/ --yes --confirm c1\nor: .* \/app --yes .*# also deletes/),
+    },
   });
 });

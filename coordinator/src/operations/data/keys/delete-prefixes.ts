@@ -3,7 +3,7 @@ import { decodeLatin1, kubernetes, pageBytesMax, prefixRange } from '@etcd-agent
 import { systemClock } from '@etcd-agent/platform';
 import { dataRestoreCommand, refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
-import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { coordinator, type NarrowerForm } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { etcdFailure, rethrowAsEtcdFailure } from '../../../cluster/members/etcd-failure.js';
@@ -113,6 +113,7 @@ export function deletePrefixesChange(
       confirmation: {
         question: `These keys will be deleted from ${cluster.topology.name} after a snapshot is saved and tested.`,
         name: cluster.topology.name,
+        narrower: withFinalSlashes(counts),
       },
       before: { counts },
       resume: commandFor(prefixes),
@@ -126,6 +127,14 @@ export function deletePrefixesChange(
       after: { ...deletion, snapshot: saved.file },
     }),
   };
+}
+
+/** Returns undefined unless a prefix matches other paths than its own. */
+export function withFinalSlashes(counts: readonly PrefixKeyCount[]): NarrowerForm | undefined {
+  const replacements = counts
+    .filter(({ siblings }) => siblings !== undefined)
+    .map(({ prefix }) => ({ typed: prefix, other: `${prefix}/` }));
+  return replacements.length === 0 ? undefined : { replacements, risk: 'also deletes the other paths' };
 }
 
 export function undoDeletionNotes(
