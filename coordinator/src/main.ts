@@ -3,15 +3,17 @@ import { exitNow, flushAndExit, handleImplicitExits } from '@etcd-agent/platform
 import { config } from 'zod';
 import { failureStepLine } from './base/advice/next-step.js';
 import { rerunAdvice } from './base/advice/retry.js';
+import { onOutputClosed } from './base/command-end.js';
 import { exitCodes } from './base/failure.js';
 import { exitCodeOf, program } from './cli/program/program.js';
 
 // Disable zod's JIT compiler. A command validates so few messages that compiling would cost more time than it saves.
 config({ jitless: true });
-// Exit quietly if the reader closes the pipe early, as in `coordinator status | head`.
+// Exit quietly if the reader closes the pipe early, as in `coordinator status | head`, or if the terminal is closed.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-  if (error.code !== 'EPIPE') throw error;
-  exitNow();
+  const isHungUp = error.code === 'EIO' && process.stdout.isTTY;
+  if (error.code !== 'EPIPE' && !isHungUp) throw error;
+  onOutputClosed(() => exitNow());
 });
 // Ignore write errors on stderr, so that a closed pipe cannot abort a cluster change halfway through.
 process.stderr.on('error', () => {});

@@ -6,6 +6,11 @@ export function writeStdout(text: string): boolean {
   return process.stdout.write(escapeControlCharacters(text));
 }
 
+/** Never settles after a write error, which the entry point handles. */
+export function stdoutDrained(): Promise<void> {
+  return new Promise((resolve) => process.stdout.once('drain', resolve));
+}
+
 export function writeStderr(text: string): void {
   process.stderr.write(escapeControlCharacters(text));
 }

@@ -20,9 +20,11 @@ export function processTerminal(): Terminal {
 /** Prompts the user, then closes the readline interface. Throws Failure if the prompt is interrupted. */
 export async function promptOnTerminal(terminal: Interface, question: string): Promise<string> {
   const interrupted = new Failure({ exit: 'interrupted', what: 'interrupted' });
-  // Treat `close` as an interruption. A disconnected terminal emits no other event, so without this the prompt would
-  // hang forever.
-  const closed = new Promise<never>((_, reject) => terminal.once('close', () => reject(interrupted)));
+  // A disconnected terminal emits `close`, without which the prompt would hang forever, and an `error` for each attempt
+  // to read from it or to reset it.
+  const closed = new Promise<never>((_, reject) => {
+    for (const event of ['close', 'error']) terminal.on(event, () => reject(interrupted));
+  });
   closed.catch(() => {});
   try {
     return await Promise.race([terminal.question(escapeControlCharacters(question)), closed]);

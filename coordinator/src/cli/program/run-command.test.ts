@@ -67,6 +67,7 @@ it('a command that needs no state directory succeeds if the default path cannot 
 
 it.each([
   ['check', /^\ninterrupted; run the same command again to resume\n$/],
+  ['restore a.db --dry-run', /^\ninterrupted\n$/],
   ['data top', /^\ninterrupted\n$/],
   ['member replace etcd0', /the agent finishes it\nnext: .* --state \/nonexistent status\n$/],
 ])('Ctrl-C during "%s" prints advice that is safe to follow', async (line, expected) => {
@@ -112,4 +113,19 @@ it('a second Ctrl-C during a protected step exits at once, and reports the outag
   interrupt();
   expect(write.mock.lastCall![0]).toBe('\ninterrupted; the cluster is down\n');
   expect(exit).toHaveBeenCalledWith(130);
+});
+
+it('a closed terminal interrupts a command, but never a protected step', async () => {
+  vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  const exit = vi.spyOn(process, 'exit').mockReturnValue(undefined as never);
+  let isRequested = () => false;
+  await optionsOf('check', ({ cancellation }) => {
+    isRequested = () => cancellation.requested;
+    void cancellation.protect('etcd0 is restarting', () => new Promise(() => {}));
+  });
+  const [, hangUp] = vi.mocked(process.on).mock.calls.find(([event]) => event === 'SIGHUP')!;
+  hangUp();
+  hangUp();
+  expect(isRequested()).toBe(true);
+  expect(exit).not.toHaveBeenCalled();
 });

@@ -7,7 +7,7 @@ import type { Command } from 'commander';
 import { setConvergeFile } from '../../base/advice/apply-commands.js';
 import { rerunToResumeAdvice } from '../../base/advice/retry.js';
 import { Cancellation } from '../../base/cancellation.js';
-import { endCommand, hasCleanups, interruptCommand } from '../../base/command-end.js';
+import { endCommand, interruptCommand } from '../../base/command-end.js';
 import type { CommandContext } from '../../base/context.js';
 import { exitCodes, Failure } from '../../base/failure.js';
 import { setNoticeListener, showNotice } from '../../base/notices.js';
@@ -21,7 +21,6 @@ const runnable: { readonly [Name in CommandName]: CommandDefinition<CliOptions<N
 
 /** A host that does not respond in this time treats the command's working copies as leftovers. */
 const cleanupMsMax = 10_000;
-const interruptedCleanupMsMax = 2_000;
 
 type Context = CommandContext & { readonly usedStateDir: boolean };
 
@@ -34,7 +33,8 @@ export async function runCommand<Name extends CommandName>(name: Name, parsed: C
   const definition = runnable[name];
   const options = readOptions<CliOptions<Name>>(definition, parsed);
   const cancellation = new Cancellation();
-  if (!definition.handlesSignals?.(options)) exitOnSignals(cancellation, definition.interruptMessage);
+  if (!definition.handlesSignals?.(options))
+    exitOnSignals(cancellation, isDryRun(options) ? () => 'interrupted' : definition.interruptMessage);
   let context: Context | undefined;
   try {
     const handler = await commandHandlers[name](options);
@@ -86,15 +86,21 @@ async function runRecovery<T>(
   run: (context: CommandContext) => Promise<T>,
 ): Promise<T> {
   const { runDespiteOtherDirectories } = await import('../../operations/backup/state/catch-up.js');
-  const dryRun = 'dryRun' in options && options.dryRun === true;
-  return runDespiteOtherDirectories(context, { copies: 'unattended', dryRun }, run);
+  return runDespiteOtherDirectories(context, { copies: 'unattended', dryRun: isDryRun(options) }, run);
+}
+
+function isDryRun(options: object): boolean {
+  return 'dryRun' in options && options.dryRun === true;
 }
 
 function reportOutage({ outage }: Cancellation): void {
   if (outage !== undefined && !outage.isReported) process.stderr.write(`${outage.describe()}\n`);
 }
 
-/** Exiting on Ctrl-C is safe because every command can be rerun. A step may still defer it. */
+/**
+ * Exiting on a signal is safe because every command can be rerun. A step may still defer it.
+ * The listener for SIGHUP does not defeat `nohup`, because Node.js has already reset that signal to its default action.
+ */
 function exitOnSignals(
   cancellation: Cancellation,
   message = () => `interrupted; ${rerunToResumeAdvice}`,
@@ -102,8 +108,12 @@ function exitOnSignals(
   // A spinner replaces this method, and holds the output back until its phase finishes.
   const writeNow = process.stderr.write.bind(process.stderr);
   let isExiting = false;
-  for (const name of ['SIGINT', 'SIGTERM'] as const) {
+  let isSignaled = false;
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(name, () => {
+      // Both the shell and the kernel report a closed terminal, which must not count as a second Ctrl-C.
+      if (name === 'SIGHUP' && isSignaled) return;
+      isSignaled = true;
       if (isExiting) return exitNow(exitCodes.interrupted);
       const response = cancellation.request();
       if (response.kind === 'deferred')
@@ -113,10 +123,8 @@ function exitOnSignals(
       if (response.kind !== 'now') return;
       const { outage } = cancellation;
       writeNow(`\n${outage === undefined ? message() : `interrupted; ${outage.describe()}`}\n`);
-      if (!hasCleanups()) return exitNow(exitCodes.interrupted);
       isExiting = true;
-      interruptCommand();
-      void endCommand(interruptedCleanupMsMax).then(() => exitNow(exitCodes.interrupted));
+      interruptCommand(() => exitNow(exitCodes.interrupted));
     });
   }
 }

@@ -3,6 +3,7 @@
 import { fallBackTo } from '@etcd-agent/platform';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { isOutputClosed } from '../../../base/command-end.js';
 import type { CommandContext } from '../../../base/context.js';
 import { debugLog } from '../../../base/debug-log.js';
 import { Failure } from '../../../base/failure.js';
@@ -55,7 +56,7 @@ export async function synchronizeState(context: CommandContext, trigger?: AgentC
   // The command has said so, and no destination would accept the state.
   if (wasFoundOutdated()) return;
   if (hasLockedStateDir(stateDir)) await backUpChangedState(context, trigger);
-  if (hasComparedCopies()) return;
+  if (hasComparedCopies() || isOutputClosed()) return;
   const outdated = await findOutdatedState(StateDir.unchecked(stateDir));
   if (outdated !== undefined) for (const note of outdatedStateNotes(outdated)) terminal.show(String(note));
 }

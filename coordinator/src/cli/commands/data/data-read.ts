@@ -1,5 +1,4 @@
 /** `coordinator data list` and `data get`. */
-import { once } from 'node:events';
 import type { KeyMetadata } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView, OutputFormat } from '../../../base/view.js';
@@ -8,7 +7,7 @@ import { decodeUtf8, formatKey, parseEscapedKey } from '../../../operations/data
 import { countKeys, type KeyListing, listKeys, readKey } from '../../../operations/data/keys/list-keys.js';
 import type { KeyGroupCounter } from '../../../operations/data/keys/plan/group-counts.js';
 import type { CliOptions } from '../../definitions/index.js';
-import { writeStdout } from '../../output/streams.js';
+import { stdoutDrained, writeStdout } from '../../output/streams.js';
 import { renderTable } from '../../output/table.js';
 
 export async function dataListHandler(
@@ -74,7 +73,7 @@ async function print(keys: readonly KeyMetadata[], format: OutputFormat): Promis
   });
   const head = format === 'yaml' ? '- ' : '';
   const text = lines.map((line) => `${head}${line}\n`).join('');
-  if (!writeStdout(text)) await once(process.stdout, 'drain');
+  if (!writeStdout(text)) await stdoutDrained();
 }
 
 /** Prints a key's raw value. JSON and YAML output also include the key's revisions. */
@@ -87,7 +86,7 @@ export async function dataGetHandler(
     ? await readKey(context, key)
     : await readEarlierKey(context, key, source);
   if (format === 'table') {
-    if (!process.stdout.write(value)) await once(process.stdout, 'drain');
+    if (!process.stdout.write(value)) await stdoutDrained();
     return { document: undefined, table: undefined };
   }
   const readable = decodeUtf8(value);
