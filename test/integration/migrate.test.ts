@@ -85,7 +85,9 @@ describe.runIf(needs('etcd 3.2', 'cfssl')).each(setups)(
       })();
       try {
         expectExit(await target.coordinator(migrate(...overTls(), ...confirmed)), 6, '/app/0');
-        const { stdout } = await target.must(migrate(...overHttp(), '--dry-run'));
+        const { stdout, stderr } = await target.must(migrate(...overHttp(), '--dry-run'));
+        expect(JSON.parse(stdout).remaining).toContain('free disk space afterward');
+        expect(stderr).toMatch(/nothing was changed\nnext: .* migrate (?!.*--dry-run)/);
         expect(JSON.parse(stdout)).toMatchObject({ writers: 'writing', keys: 104, certificates: 'none' });
       } finally {
         isWriting = false;

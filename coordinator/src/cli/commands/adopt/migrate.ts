@@ -3,7 +3,7 @@
 import type { AuthSettings } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { patronictlHint } from '../../../cluster/patroni/plan/patronictl.js';
@@ -35,7 +35,7 @@ export async function migrateHandler(
     return {
       document: { kind: 'MigrationPlan', resumes: true, steps },
       table: formatNumberedSteps(steps),
-      notes,
+      notes: [...notes, nextStep(rerunCommandWithoutDryRun())],
     };
   }
   const change = new MigrateChange(context, request);
@@ -61,6 +61,7 @@ function migrationPlanText(
     ...(certificates === 'rejected'
       ? ["to keep their certificates instead, create the target with the source's CA as pki.etcdCa"]
       : []),
+    ...(plan.remaining === undefined ? [] : [plan.remaining]),
     ...plan.warnings.map((line) => `warning: ${line}`),
   ];
   return [
@@ -88,11 +89,12 @@ function migrationPlanView(
       auth: restore.auth.snapshot,
       certificates,
       losses: plan.losses,
+      remaining: plan.remaining,
       warnings: plan.warnings,
       steps: plan.steps,
     },
     table: migrationPlanText(plan, observed),
-    notes: ['a copy of the snapshot remains on the nodes', ...notes],
+    notes: [...notes, nextStep(rerunCommandWithoutDryRun())],
   };
 }
 

@@ -3,6 +3,7 @@ import { parseEtcdVersion } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { clientCertificateName } from '@etcd-agent/protocol';
 import { expect, it, vi } from 'vitest';
+import { localDisk } from '../../../base/local-disk.js';
 import { readAuthRecord } from '../../../cluster/auth/auth-drift.js';
 import { unfinishedMigration } from '../../../store/state/migration-record.js';
 import { certifiedCluster, unauditedSteps } from '../../../testing/certified-cluster.js';
@@ -40,10 +41,9 @@ async function setUp(options: Partial<MigrateRequest> = {}) {
   };
   const snapshot = { backend: { revision: '2' } };
   vi.spyOn(clientModule, 'readV2Store').mockResolvedValue({ kind: 'disabled' });
-  vi.spyOn(saveSnapshotModule, 'downloadSnapshot').mockImplementation(async () => {
-    await state.write('', 'migrate-new.snapshot.db');
-    return { file: state.file('migrate-new.snapshot.db') } as never;
-  });
+  const download = vi
+    .spyOn(saveSnapshotModule, 'downloadUnnamedSnapshot')
+    .mockImplementation(() => localDisk.createUnnamedFile(state.file()));
   vi.spyOn(openSnapshotModule, 'openSnapshotFile').mockResolvedValue(snapshot as OpenSnapshot);
   const { prototype } = RestoreChange;
   vi.spyOn(prototype, 'observe').mockResolvedValue({
@@ -82,6 +82,7 @@ async function setUp(options: Partial<MigrateRequest> = {}) {
     request,
     change,
     rehearsal,
+    download,
     migrate: () => world.run(change, record.bootstrapId),
   };
 }
@@ -103,12 +104,14 @@ it('replaces a non-empty target with --replace and the cluster name, and leaves 
   expect(await readAuthRecord(state)).toEqual({ enabled: true });
 });
 
-it("a dry run tolerates writers, and keeps another migration's download", async () => {
+it('a dry run tolerates writers, and leaves no file even if it is killed', async () => {
   const { outline, change, state, source } = await setUp({ dryRun: true });
   source.keys.put({ b: '' });
-  await state.write('', 'migrate-other.snapshot.db');
+  const names = await state.names();
+  await state.write('', 'migrate-old.snapshot.db');
   await outline(change);
-  expect(await state.names()).toContain('migrate-other.snapshot.db');
+  expect(await state.names()).toEqual(names);
+  await change.close();
 });
 
 function runPatroni({ source, peer }: World, config: object): void {
@@ -164,10 +167,10 @@ it('two URLs of one server are accepted, but not two servers with the same IDs',
 });
 
 it('downloads no snapshot if a client writes while the source is being watched', async () => {
-  const { migrate, source, state } = await setUp();
+  const { migrate, source, download } = await setUp();
   vi.spyOn(systemClock, 'sleep').mockImplementation(async () => source.keys.put({ b: '' }));
   await expect(migrate()).rejects.toThrow('still writing');
-  expect(await state.names()).not.toContain('migrate-new.snapshot.db');
+  expect(download).not.toHaveBeenCalled();
 });
 
 it.each<[string, string, (world: World) => unknown]>([

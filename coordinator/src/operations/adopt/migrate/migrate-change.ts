@@ -1,7 +1,6 @@
 /** Moves the data of another cluster into this one: a snapshot of the source, an ordinary restore and a comparison. */
 
-import { rm } from 'node:fs/promises';
-import { systemClock } from '@etcd-agent/platform';
+import { systemClock, type UnnamedFile } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { durationText } from '../../../base/durations.js';
@@ -75,7 +74,7 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
   readonly excludesMaintenance = true;
   readonly duringAdoption = 'refused';
   readonly audit = auditMigration;
-  private download: string | undefined;
+  private download: Pick<UnnamedFile, 'path' | 'close'> | undefined;
   /** The snapshot is taken once. `since` is the source's revision when the check for writers began. */
   private taken: { snapshot: OpenSnapshot; change: RestoreChange; since: string } | undefined;
 
@@ -179,7 +178,7 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
 
   /** Removes the local snapshot. A resumed migration uses the copies on the nodes. */
   async close(): Promise<void> {
-    if (this.download !== undefined) await rm(this.download, { force: true });
+    await this.download?.close();
   }
 
   private async takeSnapshot(state: StateDir, since: string) {
@@ -190,10 +189,10 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
       if (!dryRun)
         requireWritesStopped(await changesSinceRevision(source, since), await searchSourcePatroni(source));
     });
-    if (!dryRun) await removeSnapshotDownloads(state);
+    await removeSnapshotDownloads(state);
     const snapshot = await progress.phase('Save a snapshot of the source', async (report) => {
       this.download = await downloadSourceSnapshot(source, state, report);
-      return openSnapshotFile(this.download);
+      return openSnapshotFile(this.download.path, "the source's snapshot");
     });
     refuseDamagedDatabase(
       { name: "the source's database", defect: snapshot.defect },

@@ -1,6 +1,5 @@
 /** Reads the source of a migration. Every request is a read, so the source's keys, users and members never change. */
 
-import { randomUUID } from 'node:crypto';
 import { EtcdError, type ForeignEtcdClient, type KeyRange, parseEtcdVersion } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
 import { unmanagedEtcdctlCommand } from '../../../base/advice/adoption/unmanaged-etcdctl.js';
@@ -15,7 +14,7 @@ import type { PatroniSearch } from '../../../cluster/patroni/plan/facts.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
-import { downloadSnapshot } from '../../backup/snapshots/save-snapshot.js';
+import { downloadUnnamedSnapshot } from '../../backup/snapshots/save-snapshot.js';
 import { httpGetForeignEndpoint, openForeignClient, readV2Store } from '../connect/client.js';
 import type { ForeignConnection } from '../connect/connection.js';
 import { describeSeparateServers, startTimeIn } from '../inspect/plan/separate-servers.js';
@@ -107,36 +106,27 @@ export function changesSinceRevision(
   );
 }
 
-/** Downloads a snapshot into the state directory and returns its path. The caller removes the file. */
-export async function downloadSourceSnapshot(
+/** Downloads a snapshot to the state directory's disk. The caller closes the file. */
+export function downloadSourceSnapshot(
   source: ForeignConnection,
   state: StateDir,
   report: PhaseReporter,
-): Promise<string> {
-  const name = `migrate-${randomUUID()}.snapshot.db`;
-  const { file } = await withSource(source, (client) =>
-    downloadSnapshot(
-      {
-        snapshot: (stallMs) => client.snapshot(stallMs),
-        countKeys: (revision) => countKeys(client, revision),
-      },
-      {
-        endpoint: client.endpoint,
-        node: 'the source',
-        directory: state.file(),
-        nameOf: () => name,
-        onProgress: throttleByPercent(percentStep, (percent, total) =>
-          report.note(`${percent}% of ${formatBytes(total)}`),
-        ),
-      },
-    ).catch((error: unknown) => {
+): ReturnType<typeof downloadUnnamedSnapshot> {
+  return withSource(source, (client) =>
+    downloadUnnamedSnapshot(client, {
+      endpoint: client.endpoint,
+      node: 'the source',
+      directory: state.file(),
+      onProgress: throttleByPercent(percentStep, (percent, total) =>
+        report.note(`${percent}% of ${formatBytes(total)}`),
+      ),
+    }).catch((error: unknown) => {
       throw error instanceof Failure && error.cause instanceof EtcdError ? error.cause : error;
     }),
   );
-  return file;
 }
 
-/** Removes the downloads of interrupted runs. The caller must hold the state lock. */
+/** Removes the named downloads that interrupted runs of earlier releases have left. */
 export async function removeSnapshotDownloads(state: StateDir): Promise<void> {
   for (const name of await state.names())
     if (/^\.?migrate-.+\.snapshot\.db/.test(name)) await state.remove(name);

@@ -2,9 +2,10 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { EtcdError } from '@etcd-agent/etcd';
 import { beforeEach, expect, it } from 'vitest';
+import { endCommand } from '../../../base/command-end.js';
 import { snapshotBytes } from '../../recovery/testing/snapshot-bytes.js';
 import { temporaryDirectory } from '../../recovery/testing/test-state.js';
-import { downloadSnapshot } from './save-snapshot.js';
+import { downloadSnapshot, downloadUnnamedSnapshot } from './save-snapshot.js';
 import { checkSnapshotFile } from './snapshot-file.js';
 
 const altered = Buffer.concat([snapshotBytes.subarray(0, -32), Buffer.alloc(32)]);
@@ -51,4 +52,36 @@ it('does not overwrite a file', async () => {
 it('a file that was altered after it was saved is not a valid snapshot', async () => {
   writeFileSync(file, altered);
   await expect(checkSnapshotFile(file)).rejects.toThrow('not a valid snapshot');
+});
+
+it('Ctrl-C removes a partial download', async () => {
+  let remaining: string[] | undefined;
+  const client = {
+    async *snapshot() {
+      yield { pieces: [snapshotBytes.subarray(0, 1)], remainingBytes: 1 };
+      await endCommand(1_000);
+      remaining = readdirSync(directory);
+    },
+    countKeys: async () => 0,
+  };
+  const request = { endpoint: '', node: 'etcd0', directory, nameOf: () => 'saved.db', onProgress() {} };
+  await expect(downloadSnapshot(client, request)).rejects.toThrow('truncated');
+  expect(remaining).toEqual([]);
+});
+
+it('an unnamed download is verified and readable, and is never in the directory', async () => {
+  const download = (bytes: Buffer) =>
+    downloadUnnamedSnapshot(
+      {
+        async *snapshot() {
+          yield { pieces: [bytes], remainingBytes: 0 };
+        },
+      },
+      { endpoint: '', node: 'etcd0', directory, onProgress() {} },
+    );
+  await expect(download(altered)).rejects.toThrow('corrupt or truncated');
+  const { path, close } = await download(snapshotBytes);
+  expect(readdirSync(directory)).toEqual([]);
+  expect(await checkSnapshotFile(path)).toMatchObject({ seal: 'right' });
+  await close();
 });

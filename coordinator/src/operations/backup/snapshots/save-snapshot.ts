@@ -4,9 +4,10 @@
  */
 import { join } from 'node:path';
 import { EtcdError, type SnapshotClient, SnapshotDigest } from '@etcd-agent/etcd';
-import { FileError, grpcStream } from '@etcd-agent/platform';
+import { FileError, grpcStream, type UnnamedFile } from '@etcd-agent/platform';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { onCommandEnd } from '../../../base/command-end.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
 import { type AppendableFile, localDisk } from '../../../base/local-disk.js';
@@ -71,6 +72,9 @@ export async function downloadSnapshot(
   try {
     const digest = new SnapshotDigest();
     growing = await localDisk.beginPartialFile(part, (block) => digest.update(block));
+    // Without a signal, Ctrl-C exits the process before the error handler below can run.
+    if (request.signal === undefined)
+      onCommandEnd(part, () => localDisk.rm(part, { force: true }).catch(() => {}));
     await receive(client.snapshot(stallMsMax, request.signal), growing, request);
     await growing.sync();
     const { seal, ...sum } = digest.sum();
@@ -91,10 +95,32 @@ export async function downloadSnapshot(
   }
 }
 
+/** The file has no name, so it disappears with the process, even after SIGKILL. The caller closes it. */
+export async function downloadUnnamedSnapshot(
+  client: Pick<SnapshotClient, 'snapshot'>,
+  request: Omit<Download, 'nameOf'>,
+): Promise<Pick<UnnamedFile, 'path' | 'close'>> {
+  const file = await localDisk.createUnnamedFile(request.directory);
+  try {
+    const digest = new SnapshotDigest();
+    const append = (piece: Uint8Array) => {
+      digest.update(piece);
+      return file.append(piece);
+    };
+    await receive(client.snapshot(stallMsMax, request.signal), { append }, request);
+    const { seal, bytes } = digest.sum();
+    if (seal !== 'right') throw truncatedFailure(request.node, bytes);
+    return file;
+  } catch (error) {
+    await file.close();
+    throw asFailure(error, request);
+  }
+}
+
 async function receive(
   chunks: ReturnType<SnapshotClient['snapshot']>,
-  growing: AppendableFile,
-  { directory, onProgress }: Download,
+  growing: Pick<AppendableFile, 'append'>,
+  { directory, onProgress }: Omit<Download, 'nameOf'>,
 ): Promise<void> {
   let received = 0;
   for await (const { pieces, remainingBytes } of chunks) {
@@ -130,7 +156,7 @@ function truncatedFailure(node: string, bytes: number): Failure {
   });
 }
 
-function asFailure(error: unknown, { node, endpoint, directory, signal }: Download): unknown {
+function asFailure(error: unknown, { node, endpoint, directory, signal }: Omit<Download, 'nameOf'>): unknown {
   if (signal?.aborted === true) return interrupted;
   if (error instanceof FileError && (error.code === 'ENOSPC' || error.code === 'EDQUOT'))
     return new Failure(

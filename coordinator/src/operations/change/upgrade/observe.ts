@@ -1,7 +1,6 @@
 /** Collects the upgrade planner's input from every member and its agent. */
 
-import { mkdtemp, stat } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   compareVersions,
@@ -17,6 +16,7 @@ import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
+import { createTemporaryDirectory } from '../../../base/temporary-directories.js';
 import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js';
 import { requireCapability } from '../../../cluster/agents/plan/require-agents.js';
 import { agentFeatureLevels } from '../../../cluster/agents/query-agents.js';
@@ -219,7 +219,7 @@ async function storedMembers(
 
 /** Reads the stored member list from a snapshot of the member's database. This is a fallback for older agents. */
 async function fromSnapshot(node: string, endpoint: string, credentials: AdminCredentials) {
-  const directory = await mkdtemp(join(tmpdir(), 'etcd-upgrade-'));
+  const directory = createTemporaryDirectory('etcd-upgrade-');
   try {
     const { file } = await saveSnapshot({
       node,
