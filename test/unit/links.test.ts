@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { expect, it } from 'vitest';
+import { anchorOf } from '../support/manual/code-blocks.js';
 
 const root = resolve(import.meta.dirname, '../..');
 const pages = [
@@ -13,23 +14,15 @@ const pages = [
     .map((name) => join(root, 'docs', name)),
 ];
 
-/** Derives the anchor as GitHub does. */
-function anchorOf(heading: string): string {
-  return heading
-    .toLowerCase()
-    .replace(/[^\p{L}\p{N} _-]/gu, '')
-    .replaceAll(' ', '-');
-}
-
 function brokenLinks(page: string, text: string): string[] {
   return [...text.matchAll(/\]\((?!https?:)([^)#\s]*)(?:#([^)\s]+))?\)/g)].flatMap(([link, path, anchor]) => {
     const target = path === '' ? page : resolve(dirname(page), path!);
     if (!existsSync(target)) return [`${page}: ${link}`];
     if (anchor === undefined) return [];
-    const headings = [...readFileSync(target, 'utf8').matchAll(/^#+ (.+)$/gm)].map(([, each]) =>
-      anchorOf(each!),
+    const anchors = [...readFileSync(target, 'utf8').matchAll(/^#+ (.+)$|<a id="([^"]+)">/gm)].map(
+      ([, heading, id]) => id ?? anchorOf(heading!),
     );
-    return headings.includes(anchor) ? [] : [`${page}: ${link}`];
+    return anchors.includes(anchor) ? [] : [`${page}: ${link}`];
   });
 }
 
@@ -64,6 +57,17 @@ it.each([
     .slice(1);
   const section = sections.find((text) => anchor === undefined || anchorOf(text.split('\n')[0]!) === anchor);
   expect(section).toContain(`](${target})`);
+});
+
+it('every page and section of the last release can still be linked to', () => {
+  const lines = readFileSync(join(import.meta.dirname, 'testdata/released-anchors.txt'), 'utf8')
+    .trim()
+    .split('\n');
+  const links = lines.flatMap((line) => {
+    const [page, ...anchors] = line.split(' ');
+    return [page, ...anchors.map((anchor) => `${page}#${anchor}`)];
+  });
+  expect(links.flatMap((link) => brokenLinks(join(root, 'README.md'), `[](${link})`))).toEqual([]);
 });
 
 it('every page and section that the source code names exists', () => {

@@ -47,6 +47,7 @@ const healthPollMs = 250;
 const explainedMsMax = 60_000;
 
 export interface HealingWorldOptions {
+  readonly name?: string;
   readonly version?: EtcdVersion;
   readonly nodes?: number;
   /** Overrides `fastHealing` in the topology's `healing:` section. */
@@ -84,11 +85,12 @@ export class HealingWorld {
   ) {}
 
   static async start(options: HealingWorldOptions = {}): Promise<HealingWorld> {
-    const { version, nodes, healing } = options;
+    const { version, nodes, healing, name } = options;
     const policy = Object.entries({ ...fastHealing, ...healing }).map(([key, value]) => `${key}: ${value}`);
     const cluster = await testCluster({
       ...(version === undefined ? {} : { version }),
       ...(nodes === undefined ? {} : { nodes }),
+      ...(name === undefined ? {} : { name }),
       healing: `{ ${policy.join(', ')} }`,
     });
     options.arrange?.(cluster);
