@@ -195,7 +195,7 @@ describe('init with a bad topology', () => {
     const outcome = await even.coordinator(['init', '-f', even.topologyFile]);
     expect(outcome.code, describeOutcome(outcome)).toBe(0);
     expect(outcome.stderr).toMatch(
-      /^warning: \S+:2: nodes 2 voters tolerate 0 failures, the same as 1: use an odd number$/m,
+      /^warning: \S+:2: nodes lists 2 hosts, which survive no more failures than 1 would: use an odd number$/m,
     );
   });
 });

@@ -41,7 +41,7 @@ beforeAll(async () => {
 });
 
 test('without a recovery file, the agents get nothing, and status asks for an export after each change', async () => {
-  expect(await stateNotes()).toEqual([expect.stringContaining('no current copy')]);
+  expect(await stateNotes()).toEqual([expect.stringContaining('latest version')]);
   writeFileSync(path('passphrase'), 'correct horse battery staple\n');
   await cluster.must(['state', 'export', path('export'), '--passphrase-file', path('passphrase')]);
   expect(await stateNotes()).toEqual([]);

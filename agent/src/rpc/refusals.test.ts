@@ -70,9 +70,12 @@ it.each([
         'operator',
         'replaceMember',
         expect.stringContaining(
-          `${what} (requested by ann): quorum: 1 of 3 voters healthy without this member, 2 needed`,
+          `${what} (requested by ann): quorum: without this member, 1 of 3 voters would be healthy, and a quorum needs 2`,
         ),
-        expect.objectContaining({ by: 'ann', quorum: '1 of 3 voters healthy without this member, 2 needed' }),
+        expect.objectContaining({
+          by: 'ann',
+          quorum: 'without this member, 1 of 3 voters would be healthy, and a quorum needs 2',
+        }),
       ],
     ]);
   },

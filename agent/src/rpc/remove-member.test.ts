@@ -129,7 +129,7 @@ it.each([
 ])('records a quorum guard refusal with the voter counts (dry run: %s)', async (dryRun, what) => {
   const { run, eventLines, evidences } = world({ observations: [cluster([0, 1, 2], [0])] });
   await run(dryRun);
-  const reason = '1 of 3 voters healthy without this member, 2 needed';
+  const reason = 'without this member, 1 of 3 voters would be healthy, and a quorum needs 2';
   expect(eventLines).toEqual([
     `operator removeMember: member ${testMemberId(1)} ${what} (requested by ann): quorum: ${reason}`,
   ]);

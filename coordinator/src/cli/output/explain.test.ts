@@ -128,6 +128,6 @@ it('the healing table includes unreachable nodes, and a line for each wait and p
 
 it('a failed safety check is shown as an uppercase NO', () => {
   expect(safetyCheckTable([{ guard: 'quorum', ok: false, reason: 'r' }])).toBe(
-    'GUARD   OK  REASON\nquorum  NO  r',
+    'SAFETY CHECK  RESULT  REASON\nquorum        FAILED  r',
   );
 });

@@ -53,7 +53,7 @@ function repairsOfDay({ history, repair }: HealStatus, now: Date): number {
 
 export function safetyCheckTable(guards: readonly GuardResultView[]): string {
   return renderTable(
-    ['GUARD', 'OK', 'REASON'],
-    guards.map(({ guard, ok, reason }) => [guard, ok ? 'yes' : 'NO', reason]),
+    ['SAFETY CHECK', 'RESULT', 'REASON'],
+    guards.map(({ guard, ok, reason }) => [guard, ok ? 'passed' : 'FAILED', reason]),
   );
 }

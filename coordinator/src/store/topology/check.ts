@@ -165,10 +165,11 @@ function certifiedLoopback({ pki, etcd, nodes }: TopologyFile): TopologyFinding[
 function voterCount({ nodes }: TopologyFile): TopologyFinding[] {
   const n = nodes.length;
   if (n === 1)
-    return [warning(['nodes'], 'has only one node: the cluster is unavailable whenever that host is down')];
+    return [
+      warning(['nodes'], 'lists a single host, so the cluster is unavailable whenever that host is down'),
+    ];
   if (n % 2 === 1) return [];
-  const tolerated = n - (Math.floor(n / 2) + 1);
-  const message = `${n} voters tolerate ${tolerated} failure${tolerated === 1 ? '' : 's'}, the same as ${n - 1}: use an odd number`;
+  const message = `lists ${n} hosts, which survive no more failures than ${n - 1} would: use an odd number`;
   return [warning(['nodes'], message)];
 }
 

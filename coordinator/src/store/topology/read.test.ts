@@ -168,7 +168,7 @@ describe('a topology', () => {
       {
         where: 'c.yaml:2',
         path: 'nodes',
-        message: '2 voters tolerate 0 failures, the same as 1: use an odd number',
+        message: 'lists 2 hosts, which survive no more failures than 1 would: use an odd number',
       },
     ]);
   });

@@ -80,7 +80,7 @@ export function guardQuorumWithout(cluster: KnownClusterFacts, id: MemberId): Gu
     n >= 3 && healthy >= most,
     n < 3
       ? `at least three voters are needed to take one out of service, but the cluster has ${n}`
-      : `${healthy} of ${n} voters healthy without this member, ${most} needed`,
+      : `without this member, ${healthy} of ${n} voters would be healthy, and a quorum needs ${most}`,
   );
 }
 

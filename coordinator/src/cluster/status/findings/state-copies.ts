@@ -21,7 +21,7 @@ export function findMissingStateCopy({ facts }: ClusterSummary): ClusterProblem[
     copyGap(facts) ??
     recoveryFileGap(facts.stateDir?.copies);
   if (gap === undefined) return [];
-  const consequence = 'Losing this host could lose the CAs';
+  const consequence = 'Losing this host could lose CA keys or revocations';
   return [problemOf('stateNotBackedUp', { severity: 'note', consequence, ...gap })];
 }
 
@@ -47,7 +47,7 @@ function copyGap({ stateDir, record, agents, stale }: ClusterSummary['facts']): 
   const copies = agents.reports.flatMap(({ stateCopy }) => stateCopy ?? []);
   if (isExported || stateDir.backup?.state === 'current' || stale !== undefined) return undefined;
   if (copies.some(({ version }) => version?.digest === digest)) return undefined;
-  const cause = 'the CA keys have no current copy in a bucket, on an agent or in an export';
+  const cause = "no bucket, agent or export has the state directory's latest version";
   if (!hasAgentCopies) {
     const { next } = hasKey ? refusalAdvice.enableAgentCopies() : refusalAdvice.noRecoveryFile();
     return { cause, actions: advisedActions(next) };
