@@ -20,5 +20,10 @@ export function asOnRealHosts(cluster: TestCluster, printed: string): string {
     [cluster.stateDir, '/var/lib/etcd-coordinator'],
     [cluster.dir, '/root'],
   ] as const;
-  return [...replacements, ...common].reduce((text, [own, shown]) => text.replaceAll(own, shown), printed);
+  return [...replacements, ...common].reduce(
+    // In a table, the next column must stay in place.
+    (text, [own, shown]) =>
+      text.replaceAll(`${own}  `, `${shown.padEnd(own.length)}  `).replaceAll(own, shown),
+    printed,
+  );
 }
