@@ -50,7 +50,7 @@ export const forcedSeedPrefix = 'f';
 /** The prefix of the seeds that run-boots.ts runs. */
 export const bootSeedPrefix = 'b';
 
-export function operatorActivityOf(seed: string): OperatorActivity | undefined {
+function operatorActivityOf(seed: string): OperatorActivity | undefined {
   return (['restores', 'changes'] as const).find((each) => seed.startsWith(operatorSeedPrefixes[each]));
 }
 
