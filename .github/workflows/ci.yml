@@ -133,9 +133,15 @@ jobs:
       - run: sudo git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: sudo env "PATH=$PATH" CI=true "ETCD_AGENT_TEST_ROOTFS=$RUNNER_TEMP/rootfs.tar" npm run test:hosts -- smoke
 
+  simulate:
+    if: github.ref_type == 'tag'
+    uses: ./.github/workflows/simulate.yml
+    with:
+      minutes: 30
+
   packages:
     if: github.ref_type == 'tag'
-    needs: [test, audit, commands]
+    needs: [test, audit, commands, simulate]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     container: node:20-bookworm

@@ -38,12 +38,21 @@ describe('shards', () => {
 });
 
 it('every workflow job that runs tests can mount, because a skipped test fails in CI', () => {
-  const jobs = Object.values<{ container: { options?: string }; steps: { run?: string }[] }>(
+  const jobs = Object.values<{ container: { options?: string }; steps?: { run?: string }[] }>(
     parseYaml(workflow).jobs,
   );
-  const testing = jobs.filter(({ steps }) => steps.some(({ run = '' }) => /^npm test|--shard/.test(run)));
+  const testing = jobs.filter(({ steps = [] }) => steps.some(({ run = '' }) => /^npm test|--shard/.test(run)));
   expect(testing).toHaveLength(2);
   for (const { container } of testing) expect(container.options).toContain('--privileged');
+});
+
+it('a release needs 30 minutes of new simulator seeds', () => {
+  const { simulate, packages } = parseYaml(workflow).jobs;
+  expect(packages.needs).toContain('simulate');
+  expect(simulate.with).toEqual({ minutes: 30 });
+  const called = parseYaml(readFileSync(new URL(`../../${simulate.uses}`, import.meta.url), 'utf8'));
+  expect(Object.keys(called.on)).toEqual(expect.arrayContaining(['schedule', 'workflow_call']));
+  expect(JSON.stringify(called.jobs)).toContain('npm run sim -- --explore');
 });
 
 describe('the job queue', () => {
