@@ -8,7 +8,8 @@ import {
   needsMaintainedEtcd,
   testedSuites,
 } from './etcd.mjs';
-import { addOfficialRelease } from './etcd-release.mjs';
+import { buildRelease, canBuild } from './etcd-from-go.mjs';
+import { addArchivedPackages, addOfficialRelease, hasArchivedPackages } from './etcd-release.mjs';
 import { Failure } from './failure.mjs';
 import { warn } from './progress.mjs';
 import { optionalTools } from './test-tools.mjs';
@@ -48,11 +49,14 @@ export async function addMaintainedEtcd(apt) {
 export async function addSuites(apt, names) {
   const missing = [];
   for (const [suite, expected] of Object.entries(testedSuites)) {
-    if (!names.includes(suite) || cachedEtcds().some((each) => each.suite === suite)) continue;
+    const isCached = cachedEtcds().some((each) => each.suite === suite && each.version === expected);
+    if (!names.includes(suite) || isCached) continue;
     try {
-      const { version } = await addSuite(apt, suite);
-      if (version !== expected)
-        warn(`Debian ${suite} now has etcd ${version}; the tests were written for ${expected}`);
+      await addSuite(apt, suite).catch(async (error) => {
+        if (!(await canBuild(expected))) throw error;
+        warn(`building etcd ${expected} from source: ${describe(error)}`);
+        await buildRelease(suite, expected);
+      });
     } catch (error) {
       const sentence = `etcd ${expected} will not be tested: ${describe(error)}`;
       warn(`${sentence}${adviceOf(error)}`);
@@ -82,26 +86,32 @@ export async function addOptionalTools(apt) {
 }
 
 /**
- * Prefers Debian's package to the official release of the same version.
+ * Prefers Debian's current package to the lasting source of the same version.
  * @param {AptSources | undefined} apt @param {string} suite @returns {Promise<CachedEtcd>}
  */
 async function addSuite(apt, suite) {
+  const version = testedSuites[suite];
+  const isArchived = hasArchivedPackages(version);
   if (apt?.debianUri !== undefined) {
     const { own, debianUri: uri } = apt;
+    const archive = suite === own.suite ? own : { ...own, uri, suite, components: ['main'] };
     try {
-      return await addPackagedEtcd(suite === own.suite ? own : { ...own, uri, suite, components: ['main'] });
+      return await addPackagedEtcd(archive, version);
     } catch (error) {
-      warn(`trying etcd's official release: ${describe(error)}${adviceOf(error)}`);
+      const source = isArchived ? "Debian's archived packages" : "etcd's official release";
+      warn(`trying ${source}: ${describe(error)}${adviceOf(error)}`);
     }
   }
-  return addOfficialRelease(suite, testedSuites[suite]);
+  return isArchived
+    ? addArchivedPackages(suite, version, apt?.debianUri)
+    : addOfficialRelease(suite, version);
 }
 
-/** @param {Archive} archive @returns {Promise<CachedEtcd>} */
-async function addPackagedEtcd(archive) {
+/** @param {Archive} archive @param {string} [version] @returns {Promise<CachedEtcd>} */
+async function addPackagedEtcd(archive, version) {
   const packages = await openPackages([archive]);
   try {
-    return await addEtcd(packages, archive.suite);
+    return await addEtcd(packages, archive.suite, version);
   } finally {
     packages.close();
   }

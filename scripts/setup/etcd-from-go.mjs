@@ -44,7 +44,7 @@ export async function addReleases(names) {
   const missing = [];
   for (const [suite, version] of lacking) {
     try {
-      await addRelease(suite, version);
+      await buildRelease(suite, version);
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
       missing.push(reportMissing([version], error.facts));
@@ -68,8 +68,13 @@ export async function whyGoIsUnfit() {
     : { what: `${needed} is needed to build etcd, but this machine has ${result.stdout.trim()}`, next };
 }
 
+/** etcd has published these modules since 3.5. @param {string} version @returns {Promise<boolean>} */
+export async function canBuild(version) {
+  return !/^3\.[0-4]\./.test(version) && (await whyGoIsUnfit()) === undefined;
+}
+
 /** A module of its own for each version, since their dependencies differ. @throws {Failure} */
-async function addRelease(suite, version) {
+export async function buildRelease(suite, version) {
   mkdirSync(scratch, { recursive: true });
   const folder = mkdtempSync(join(scratch, 'go-'));
   const go = (what, args) =>

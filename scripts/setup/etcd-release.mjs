@@ -1,9 +1,10 @@
-// etcd's official release archives. Each is verified against its release's SHA256SUMS before it is unpacked.
+// The downloads of etcd that outlast a Debian suite. An official release is verified against its SHA256SUMS. The releases of
+// 3.3 have no such file, so Debian's archived packages are used instead, and verified against the digests in archived-etcd.json.
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { run } from './child.mjs';
-import { etcdPrograms, installEtcd } from './etcd.mjs';
+import { addEtcd, etcdPrograms, installEtcd } from './etcd.mjs';
 import { Failure } from './failure.mjs';
 import { scratch } from './paths.mjs';
 import { step } from './progress.mjs';
@@ -12,6 +13,10 @@ import { architecture, findProgram } from './system.mjs';
 const server = process.env.ETCD_AGENT_RELEASE_MIRROR || 'https://github.com/etcd-io/etcd/releases/download';
 const next =
   'run the same command again, set ETCD_BIN=/path/to/etcd, or set ETCD_AGENT_RELEASE_MIRROR to a mirror of the etcd releases';
+
+/** @typedef {{ name: string, sha1: string, sha256: string }} ArchivedPackage */
+/** @type {{ archive: string, snapshots: string, packages: Record<string, Record<string, ArchivedPackage[]>> }} */
+const archived = JSON.parse(readFileSync(new URL('archived-etcd.json', import.meta.url), 'utf8'));
 
 /** The options that precede the output file. Unlike fetch in Node.js 20, these programs use https_proxy. */
 const downloaders = {
@@ -61,6 +66,69 @@ export async function addOfficialRelease(suite, version) {
   }
 }
 
+/** @param {string} version @returns {boolean} */
+export function hasArchivedPackages(version) {
+  return archived.packages[version]?.[architecture] !== undefined;
+}
+
+/**
+ * Downloads and unpacks the pinned packages of a version. This needs no signed package list, whose key may have been retired.
+ * @param {string} suite the name under which the cache lists it
+ * @param {string} version
+ * @param {string | undefined} mirror a Debian mirror that may still have the files
+ * @returns {Promise<import('./etcd.mjs').CachedEtcd>}
+ * @throws {Failure}
+ */
+export async function addArchivedPackages(suite, version, mirror) {
+  checkReleaseTools();
+  if (!findProgram('dpkg')) throw new Failure({ what: `etcd ${version} can be unpacked only with dpkg` });
+  mkdirSync(scratch, { recursive: true });
+  const folder = mkdtempSync(join(scratch, 'archived-'));
+  const files = join(folder, 'files');
+  try {
+    for (const pinned of archived.packages[version][architecture]) {
+      const deb = await step(`downloading ${pinned.name}`, () => downloadPinned(pinned, mirror, folder));
+      await run('dpkg', ['-x', deb, files], { log: 'dpkg', what: `${pinned.name} could not be unpacked` });
+    }
+    return await addEtcd({ unpack: async () => files }, suite, version);
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Tries each server in turn. Debian's snapshot service keeps every file, under its SHA-1.
+ * @param {ArchivedPackage} pinned @param {string | undefined} mirror @param {string} folder
+ * @returns {Promise<string>} the file's path
+ */
+async function downloadPinned({ name, sha1, sha256 }, mirror, folder) {
+  const pools = [mirror ?? [], archived.archive].flat().map((uri) => uri.replace(/\/+$/, ''));
+  const reasons = [];
+  for (const url of [
+    ...pools.map((uri) => `${uri}/pool/main/e/etcd/${name}`),
+    `${archived.snapshots}/${sha1}`,
+  ]) {
+    try {
+      const file = await download(url, folder);
+      if (sha256Of(file) === sha256) return file;
+      reasons.push(`${url} does not match the pinned checksum`);
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error;
+      reasons.push(error.message);
+    }
+  }
+  throw new Failure({
+    what: `${name} is unavailable`,
+    cause: reasons.join('; '),
+    next: 'run the same command again, or set ETCD_AGENT_DEBIAN_MIRROR to a mirror that has the file',
+  });
+}
+
+/** @param {string} file @returns {string} */
+function sha256Of(file) {
+  return createHash('sha256').update(readFileSync(file)).digest('hex');
+}
+
 /** @param {string} releaseUrl @param {string} name @param {string} folder @returns {Promise<string>} the file's path */
 async function downloadVerified(releaseUrl, name, folder) {
   const sums = readFileSync(await download(`${releaseUrl}/SHA256SUMS`, folder), 'utf8');
@@ -68,7 +136,7 @@ async function downloadVerified(releaseUrl, name, folder) {
   if (expected === undefined)
     throw new Failure({ what: `SHA256SUMS has no checksum for ${name}`, where: releaseUrl, next });
   const file = await download(`${releaseUrl}/${name}`, folder);
-  const actual = createHash('sha256').update(readFileSync(file)).digest('hex');
+  const actual = sha256Of(file);
   if (actual === expected) return file;
   throw new Failure({
     what: `${name} does not match its published checksum`,

@@ -19,8 +19,8 @@ import { cache } from './paths.mjs';
 import { findProgram, isExecutable } from './system.mjs';
 
 /**
- * The Debian suites whose etcds the tests run, with the version each had when the tests were written. A stable suite
- * keeps its version; forky moves until it is released.
+ * The Debian suites whose etcds the tests run, with their versions. If a suite no longer has that version, the setup takes
+ * it from another source.
  */
 export const testedSuites = { bullseye: '3.3.25', bookworm: '3.4.23', trixie: '3.5.16', forky: '3.5.30' };
 
@@ -91,14 +91,19 @@ function withClients(etcd, version) {
 /**
  * Unpacks etcd and etcdctl of a suite into the cache and lists them.
  * @param {{ unpack(suite: string, packages: string[]): Promise<string> }} packages
- * @returns {Promise<CachedEtcd>} its version is what the binary says, not what was expected
+ * @param {string} suite
+ * @param {string} [expected] the only version to accept
+ * @returns {Promise<CachedEtcd>}
  */
-export async function addEtcd(packages, suite) {
+export async function addEtcd(packages, suite, expected) {
   const files = await packages.unpack(suite, ['etcd-server', 'etcd-client']);
   // Gathered beside the packages, to be moved in one piece.
   const whole = join(dirname(files), 'whole');
   mkdirSync(whole);
   for (const name of ['etcd', 'etcdctl']) renameSync(join(files, 'usr', 'bin', name), join(whole, name));
+  const version = await etcdVersion(join(whole, 'etcd'));
+  if (expected !== undefined && version !== undefined && version !== expected)
+    throw new Failure({ what: `Debian ${suite} has etcd ${version} instead of ${expected}` });
   return installEtcd(suite, whole);
 }
 

@@ -196,6 +196,65 @@ describe('with an apt mirror that lacks every package', () => {
   });
 });
 
+describe('after a change in Debian', () => {
+  useProgram('curl');
+  const addSuite = (suite) =>
+    runInCopy(`
+      const { addSuites } = await import('./scripts/setup/downloads.mjs');
+      const debianUri = process.env.ETCD_AGENT_RELEASE_MIRROR + '/mirror';
+      const own = { uri: debianUri, suite: 'bookworm', components: ['main'], keyrings: [] };
+      return addSuites({ own, debianUri }, ['${suite}']);`);
+  const packageOf = (reportedVersion) => {
+    writeEtcd('package/usr/bin/etcd', reportedVersion);
+    writeProgram('package/usr/bin/etcdctl');
+    return execFileSync('tar', ['-cf', '-', '-C', join(home, 'package'), 'usr']);
+  };
+
+  beforeEach(() => {
+    writeProgram('bin/apt-config');
+    writeProgram('bin/dpkg', '/bin/mkdir -p "$3" && tar -xf "$2" -C "$3"');
+  });
+
+  it('a suite with another version is replaced by the official release', async () => {
+    writeFileSync(join(home, 'newer.deb'), packageOf('3.6.1'));
+    writeProgram('bin/apt-get', `[ "$1" = update ] || /bin/cp '${home}/newer.deb' .`);
+    const { value, output } = await addSuite(maintainedSuite);
+    expect(value, output).toEqual([]);
+    expect(output).toContain(`has etcd 3.6.1 instead of ${version}`);
+    expect(readdirSync(join(home, '.cache/etcd')).sort()).toEqual([version, 'index.json']);
+  });
+
+  describe('etcd 3.3', () => {
+    const paths = ['/mirror/pool/main/e/etcd/old.deb', '/archive/pool/main/e/etcd/old.deb', '/file/abc'];
+    let deb;
+
+    beforeEach(() => {
+      deb = packageOf('3.3.25');
+      const url = `http://127.0.0.1:${server.address().port}`;
+      const pinned = { name: 'old.deb', sha1: 'abc', sha256: createHash('sha256').update(deb).digest('hex') };
+      const packages = { '3.3.25': { [architecture]: [pinned] } };
+      const sources = { archive: `${url}/archive`, snapshots: `${url}/file`, packages };
+      write('scripts/setup/archived-etcd.json', JSON.stringify(sources));
+      writeProgram('bin/apt-get', 'exit 100');
+    });
+
+    it.each(paths)('is taken from %s, if no earlier server has it', async (path) => {
+      routes[path] = (response) => response.end(deb);
+      const { value, output } = await addSuite('bullseye');
+      expect(value, output).toEqual([]);
+      expect(requests).toEqual(paths.slice(0, paths.indexOf(path) + 1));
+      expect(readdirSync(join(home, '.cache/etcd/3.3.25')).sort()).toEqual(['etcd', 'etcdctl']);
+    });
+
+    it('is not installed from a file with another checksum', async () => {
+      for (const path of paths) routes[path] = (response) => response.end(Buffer.concat([deb, deb]));
+      const { value } = await addSuite('bullseye');
+      expect(value).toEqual([expect.stringMatching(/3\.3\.25 will not be tested.*the pinned checksum/)]);
+      expect(existsSync(join(home, '.cache/etcd'))).toBe(false);
+    });
+  });
+});
+
 it('without dpkg, the package build needs only rpmbuild', async () => {
   const formats = `return (await import('./packaging/tools.mjs')).availableFormats();`;
   expect(await runInCopy(formats)).toMatchObject({ code: 1, output: expect.stringContaining('rpm-build') });
