@@ -38,6 +38,7 @@ export default {
         'integration/**/*.ts',
         'bench/*.ts',
         'bench/support/checkouts.ts',
+        'download/main.ts',
         'hosts/bench/*.ts',
         'mutation/{main,vitest.config}.ts',
         'schedule/index.ts',

@@ -42,6 +42,18 @@ jobs:
       - run: npm pkg delete packageManager
       - run: npx --yes pnpm@11 audit --prod --audit-level moderate
 
+  download:
+    name: download etcd from GitHub
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    container: node:20-bookworm
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: npm run test:download
+
   shard:
     name: shard ${{ matrix.shard }}
     runs-on: ubuntu-24.04
@@ -120,6 +132,12 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
+      # This profile makes PAM reject every account in an Enterprise Linux container (moby/moby#48734).
+      - name: Unload the AppArmor profile unix-chkpwd
+        run: |
+          if sudo grep -q '^unix-chkpwd ' /sys/kernel/security/apparmor/profiles; then
+            sudo apparmor_parser -R /etc/apparmor.d/unix-chkpwd
+          fi
       - name: Export a root file system that boots
         env:
           IMAGE: ${{ matrix.image }}
@@ -131,7 +149,32 @@ jobs:
           docker run --name rootfs -e DEBIAN_FRONTEND=noninteractive "$IMAGE" sh -c "$install"
           docker export -o "$RUNNER_TEMP/rootfs.tar" rootfs
       - run: sudo git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - run: sudo env "PATH=$PATH" CI=true "ETCD_AGENT_TEST_ROOTFS=$RUNNER_TEMP/rootfs.tar" npm run test:hosts -- smoke
+      # Naming the shell sets pipefail. The step's timeout leaves time to upload the logs.
+      - shell: bash
+        timeout-minutes: 50
+        run: |
+          sudo env "PATH=$PATH" CI=true "ETCD_AGENT_TEST_ROOTFS=$RUNNER_TEMP/rootfs.tar" npm run test:hosts -- smoke 2>&1 |
+            tee smoke.log
+      - name: Report the failure
+        if: failure()
+        env:
+          IMAGE: ${{ matrix.image }}
+        run: |
+          echo "::warning::The smoke test failed on $IMAGE"
+          {
+            echo "### The smoke test failed on $IMAGE"
+            echo
+            tail -n 40 smoke.log | sed 's/^/    /'
+          } >> "$GITHUB_STEP_SUMMARY"
+          echo "ARTIFACT=logs-of-smoke-${IMAGE/:/-}" >> "$GITHUB_ENV"
+      - if: failure()
+        uses: actions/upload-artifact@v7
+        with:
+          name: ${{ env.ARTIFACT }}
+          path: |
+            smoke.log
+            .cache/logs
+          include-hidden-files: true
 
   simulate:
     if: github.ref_type == 'tag'
@@ -141,7 +184,7 @@ jobs:
 
   packages:
     if: github.ref_type == 'tag'
-    needs: [test, audit, commands, simulate]
+    needs: [test, audit, download, commands, simulate]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     container: node:20-bookworm

@@ -64,6 +64,12 @@ export const loadDeleteUndo = async () => ({
   ...(await import('./operations/data/keys/plan/restore-plan.js')),
 });
 
+/** Lazily loads the download of etcd, which the release workflow tries against the real server. */
+export const loadReleaseDownload = async () => ({
+  ...(await import('./base/temporary-directories.js')),
+  fetchRelease: (await import('./operations/install-etcd/fetch-release.js')).fetchRelease,
+});
+
 export { silentContext } from './base/context.js';
 export type { ClusterRecord } from './cli/core.js';
 export type * from './cluster/live/document.js';

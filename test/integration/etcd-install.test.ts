@@ -15,7 +15,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { expectPrinted } from '../support/expectations.js';
 import {
   createTar,
   type EtcdArchive,
@@ -24,12 +25,15 @@ import {
   expectExit,
   mountSmallDisk,
   type ProgramOutcome,
+  repoRoot,
+  runProgram,
   type TestCluster,
   type TestNode,
   testCluster,
   waitFor,
 } from '../support/index.js';
 import { mockSsh } from '../support/mock-ssh.js';
+import { startReleaseMirror } from '../support/release-mirror.js';
 import { needs } from '../tools/needs.js';
 
 const MiB = 1024 ** 2;
@@ -232,4 +236,18 @@ test('installing another etcd version is refused while members run, and a rerun 
   );
   expectExit(await cluster.bootstrap(), 0);
   expect(cluster.etcdPids()).toEqual(pids);
+});
+
+test.runIf(needs('etcd 3.6.18'))("the workflow's download check runs the template's etcd", async () => {
+  const mirror = await startReleaseMirror(cluster.dir, ['3.6.18']);
+  onTestFinished(mirror.stop);
+  const env = { SSL_CERT_FILE: join(cluster.dir, 'mirror.pem') };
+  writeFileSync(env.SSL_CERT_FILE, mirror.certificate);
+  const args = [join(repoRoot, 'test/dist/download/main.js'), `https://127.0.0.1:${mirror.port}`];
+  const check = () => runProgram(process.execPath, args, { env, timeoutMs: 120_000 });
+  const archive = mirror.archives.get('3.6.18')!;
+  expectPrinted(await check(), 0, `its archive has SHA-256 ${archive.sha256}`);
+  mirror.archives.set('3.6.18', { ...archive, sha256: '0'.repeat(64) });
+  expectPrinted(await check(), 1, `expected ${'0'.repeat(64)}`);
+  expect((await cluster.must(['template', '10.0.0.1'])).stdout).toContain('from: release, version: 3.6.18');
 });

@@ -41,7 +41,9 @@ it('every workflow job that runs tests can mount, because a skipped test fails i
   const jobs = Object.values<{ container: { options?: string }; steps?: { run?: string }[] }>(
     parseYaml(workflow).jobs,
   );
-  const testing = jobs.filter(({ steps = [] }) => steps.some(({ run = '' }) => /^npm test|--shard/.test(run)));
+  const testing = jobs.filter(({ steps = [] }) =>
+    steps.some(({ run = '' }) => /^npm test|--shard/.test(run)),
+  );
   expect(testing).toHaveLength(2);
   for (const { container } of testing) expect(container.options).toContain('--privileged');
 });
@@ -53,6 +55,12 @@ it('a release needs 30 minutes of new simulator seeds', () => {
   const called = parseYaml(readFileSync(new URL(`../../${simulate.uses}`, import.meta.url), 'utf8'));
   expect(Object.keys(called.on)).toEqual(expect.arrayContaining(['schedule', 'workflow_call']));
   expect(JSON.stringify(called.jobs)).toContain('npm run sim -- --explore');
+});
+
+it('a release needs the download of etcd from the real server', () => {
+  const { download, packages } = parseYaml(workflow).jobs;
+  expect(packages.needs).toContain('download');
+  expect(download.steps.at(-1)).toEqual({ run: 'npm run test:download' });
 });
 
 describe('the job queue', () => {
