@@ -8,7 +8,9 @@ import { root } from './paths.mjs';
 // npm runs them in a shell, and SIGTERM of npm ends that shell alone: the etcds of a benchmark or a demo would run on.
 it('every npm script uses exec, so that it receives SIGTERM when npm is terminated', () => {
   const { scripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-  expect(Object.entries(scripts).filter(([, command]) => !command.startsWith('exec node '))).toEqual([]);
+  expect(Object.entries(scripts).filter(([, command]) => !/^(\w+=\w+ )?exec node /.test(command))).toEqual(
+    [],
+  );
 });
 
 it('npm run sim -- --help describes every option', () => {
