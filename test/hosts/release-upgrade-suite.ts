@@ -7,7 +7,7 @@ import { copyFileSync, cpSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
-import { readTutorial } from '../support/tutorial.js';
+import { ManualPage } from '../support/manual/page.js';
 import { needs } from '../tools/needs.js';
 import type { RecoveryWindow } from '../worlds/history/archived-cluster.js';
 import { dataDir } from '../worlds/hosts/hosts-world.js';
@@ -28,6 +28,9 @@ import { mainPid, waitForNewPid } from './lab/services.js';
 
 const changelog = readFileSync(join(checkoutDir, 'CHANGELOG.md'), 'utf8');
 /** The cluster has no recovery file, which the upgrade does not create. */
+const changelogPage = new ManualPage('CHANGELOG.md');
+const upgradeStep = changelogPage.step('--converge --package', { section: '050' });
+const rollbackStep = changelogPage.step('--allow-downgrades', { section: '050' });
 const backupNote = [{ id: 'stateNotBackedUp' }];
 
 /** @param snapshotDir the topology's `snapshots.dir` */
@@ -134,7 +137,7 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
     application = new ClientApplication(lab);
     await application.waitForWrite(first);
     const { rpm, version } = await agentPackage();
-    const [install, apply, ...rest] = readTutorial('../../CHANGELOG.md', {})[0]!.text.split('\n');
+    const [install, apply, ...rest] = upgradeStep.text.split('\n');
 
     await shell(install!);
     const nodes = lab.hosts.map(({ name }) => name);
@@ -211,11 +214,11 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
     }
 
     // An operator who skips these steps must be able to return to them.
-    const [, downgrade] = readTutorial('../../CHANGELOG.md', {})[1]!.text.split('\n');
+    const [, downgrade] = rollbackStep.text.split('\n');
     await shell(downgrade!);
     const skipped = await first.run('coordinator', 'status');
     expect(skipped.stdout + skipped.stderr).toMatch(/cluster\.yaml.*damaged/);
-    await shell(readTutorial('../../CHANGELOG.md', {})[0]!.text.split('\n')[0]!);
+    await shell(upgradeStep.text.split('\n')[0]!);
 
     const [, archives] = /The archive is in `(\S+)`/.exec(changelog)!;
     const previous = JSON.parse(original);
@@ -234,7 +237,7 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
     const pids = await etcdPids();
     const kept = await snapshots();
     const { deb, rpm, version } = await releasedPackages(previousRelease);
-    const [agent, coordinator] = readTutorial('../../CHANGELOG.md', {})[1]!.text.split('\n');
+    const [agent, coordinator] = rollbackStep.text.split('\n');
     const [, dnfCommand] = /`(dnf downgrade .+?)`/.exec(changelog)!;
 
     for (const host of lab.hosts) {

@@ -9,9 +9,9 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { Bucket } from '@etcd-agent/offsite';
 import { afterAll, expect, test } from 'vitest';
+import { ManualPage } from '../support/manual/page.js';
 import { listenOnFreePort } from '../support/s3-fault-proxy.js';
 import { startS3Server } from '../support/s3-server.js';
-import { readTutorial } from '../support/tutorial.js';
 import { needs } from '../tools/needs.js';
 import { ClientApplication } from './lab/application.js';
 import { pollUntil, waitMsMax } from './lab/commands.js';
@@ -30,7 +30,7 @@ if (needs('s3', 'etcd 3.6.18')) await hostSuite(() => {}, defineTests, { equip: 
 
 function defineTests(lab: Lab): void {
   const first = lab.host('etcd0');
-  const guide = readTutorial('../guides/lost-cluster.md', {})[0]!;
+  const guide = new ManualPage('docs/guides/lost-cluster.md').step('--package etcd-agent_');
   const cleanups: (() => unknown)[] = [];
   let bucket: Bucket;
   let mirror: LabMirror;
@@ -63,17 +63,17 @@ function defineTests(lab: Lab): void {
     cleanups.push(mirror.stop);
     mirror.trustOn(first);
     await prepareOperatorHost(lab, first);
-    const blocks = readTutorial('production.md', {
+    const values = {
       ACCESS_KEY: s3.credentials.full.accessKeyId,
       SECRET_KEY: s3.credentials.full.secretAccessKey,
       WEBHOOK_URL: await urlInLab(receiver.port),
       'https://s3.eu-central-1.amazonaws.com': await urlInLab(Number(new URL(s3.endpoint).port)),
       'example-etcd-backups': bucket.destination.bucket,
-    });
+    };
 
-    for (const block of blocks) {
+    for (const block of new ManualPage('docs/tutorials/production.md', { values }).steps()) {
       const output = await replayShellBlock(first, mirror.adapt(block.text));
-      for (const line of block.prints) expect(output).toContain(line);
+      if (block.showsOutput) block.expectOutput(output);
       if (!block.text.includes('backup verify')) continue;
       copyFileSync(first.path('/root/recovery.txt'), recoveryFile);
       await first.must('rm', '/root/recovery.txt');

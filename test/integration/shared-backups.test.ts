@@ -4,10 +4,10 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeF
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { expectExit, programPaths, type TestCluster, testCluster, waitFor } from '../support/index.js';
+import { ManualPage } from '../support/manual/page.js';
 import { startProgram } from '../support/programs.js';
 import { releasedPrograms } from '../support/releases.js';
 import { clusterForTest } from '../support/test-cluster.js';
-import { readTutorial } from '../support/tutorial.js';
 import { needs } from '../tools/needs.js';
 import {
   listRecoveryWindows,
@@ -194,7 +194,7 @@ test.runIf(needs('release 289817c6'))(
     await waitForRecoveryWindows(target, await putKey(target, 'key', 'later'));
     await node.terminateAgent('SIGTERM');
 
-    const { text } = readTutorial('../../CHANGELOG.md', {}).find(({ text }) => text.includes('DIR/log'))!;
+    const { text } = new ManualPage('CHANGELOG.md').step('DIR/log');
     execFileSync('sh', ['-ec', text.replaceAll('DIR', dir)]);
     node.agentProgram = (await releasedPrograms('289817c6')).agent;
     await target.startAgents();

@@ -3,18 +3,20 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { createWorkspace, expectExit, processesUsingDir, repoRoot, runProgram } from '../support/index.js';
-import { readTutorial } from '../support/tutorial.js';
+import { ManualPage } from '../support/manual/page.js';
 
 test('the playground tutorial repairs a member, undoes a delete and prints what the page shows', async () => {
   const home = createWorkspace('tutorial');
   const dir = join(home, 'playground');
-  const blocks = readTutorial('playground.md', {
+  const values = {
     '/tmp/playground': dir,
     // The reader copies the revision from the log, and answers both prompts.
     REVISION: `"$(coordinator data log /app/ 2>&1 | sed -n '$s/.* --deleted //p')" --yes`,
     '--converge': '--converge --yes',
-  });
-  const script = `cd '${repoRoot}'; exec 2>&1\n${blocks.map(({ text }) => text).join('echo END-OF-BLOCK\n')}`;
+  };
+  const asShown = (printed: string) => printed.replaceAll(dir, '/tmp/playground');
+  const steps = new ManualPage('docs/tutorials/playground.md', { values, asShown }).steps();
+  const script = `cd '${repoRoot}'; exec 2>&1\n${steps.map(({ text }) => text).join('echo END-OF-BLOCK\n')}`;
   // The PATH includes node, but neither etcdctl nor this checkout.
   const env = {
     COORDINATOR_CHECKOUT: repoRoot,
@@ -25,9 +27,10 @@ test('the playground tutorial repairs a member, undoes a delete and prints what 
   expectExit(outcome, 0);
 
   const outputs = outcome.stdout.split('END-OF-BLOCK\n');
-  expect(blocks.flatMap(({ prints }) => prints).length).toBeGreaterThan(5);
-  for (const [at, { prints }] of blocks.entries())
-    for (const line of prints) expect(outputs[at]).toContain(line);
+  expect(steps.filter(({ showsOutput }) => showsOutput)).toHaveLength(5);
+  const revisions = [/\d+(?= +(create|delete) )/, /(?<=--deleted )\d+/];
+  for (const [at, step] of steps.entries())
+    if (step.showsOutput) step.expectOutput(outputs[at] ?? '', revisions);
   // The keys are read after the repair and after the undo.
   expect(outcome.stdout.match(/^\/app\/color\nblue\n\/app\/size\nlarge$/gm)).toHaveLength(2);
   expect([processesUsingDir(home), existsSync(dir)]).toEqual([[], false]);
