@@ -15,7 +15,7 @@ import { Mutex } from '../../host/mutex.js';
 import { SingleTask } from '../../host/single-task.js';
 import { findRestoreTool } from '../../member/binary/restore-tool.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
-import { fileBytes } from '../../member/data/file-systems.js';
+import { deviceOf, fileBytes } from '../../member/data/file-systems.js';
 import { findQuarantine } from '../../member/data/quarantine-data.js';
 import { databasePath } from '../../member/data/read-database.js';
 import { copyDatabase } from './copy-database.js';
@@ -120,6 +120,16 @@ export class Snapshots {
     for (const path of new Set([uploadDir, testRestoreDir, backups.uploadDir]))
       writtenBytes += await measure(path);
     return { task: this.task.current ?? null, writtenBytes };
+  }
+
+  /** Returns the space that the running task will free on the file system of `path`. Other work waits for that task. */
+  async scratchBytes(path: string): Promise<number> {
+    const { files } = this.host;
+    const directory = this.work.latest?.testRestoreDir;
+    if (directory === undefined || this.task.current === undefined) return 0;
+    const measure = async () =>
+      (await deviceOf(files, directory)) === (await deviceOf(files, path)) ? files.usedBytes(directory) : 0;
+    return (await measure().catch(ignoreErrors(FileError))) ?? 0;
   }
 
   async beginUpload(file: UploadMetadata): Promise<{ received: number }> {

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { etcdReserveBytes, historyIdOf, snapshotReserveBytes } from '@etcd-agent/protocol';
 import { expect, test, vi } from 'vitest';
@@ -178,6 +178,17 @@ test('a forecast counts the working copies as free, and names the backups that t
     { kind: 'snapshot', path: store.pathOf(older) },
   ]);
   expect(await store.list()).toContainEqual(newest);
+});
+
+test("a forecast counts a running test restore's files as free", async () => {
+  const { node, snapshots, budget } = await setUp();
+  const request = { addedBytes: 0, dbSizeBytes };
+  await snapshots.withWorkDirectory('testing', { bytes: 0, isRoutine: true }, async ({ testRestoreDir }) => {
+    mkdirSync(testRestoreDir, { recursive: true });
+    writeFileSync(join(testRestoreDir, 'db'), Buffer.alloc(65_536, 1));
+    expect((await budget.forecast(request)).remainingBytes).toBeGreaterThanOrEqual(65_536);
+  });
+  expect((await budget.forecast(request)).remainingBytes).toBe(node.freeBytes);
 });
 
 test('if no snapshot fits, a backup gives way only to a log that has a snapshot to start from', async () => {

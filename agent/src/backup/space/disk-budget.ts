@@ -46,7 +46,7 @@ export class DiskBudget implements SpaceBudget {
   constructor(
     private readonly host: AgentHost,
     private readonly healer: Pick<Healer, 'lastAssessment' | 'events'>,
-    private readonly snapshots: Pick<Snapshots, 'store' | 'task' | 'work' | 'copies'>,
+    private readonly snapshots: Pick<Snapshots, 'scratchBytes' | 'store' | 'task' | 'work' | 'copies'>,
     private readonly archiver: Pick<Archiver, 'whileStopped' | 'storedBytes'>,
   ) {}
 
@@ -79,7 +79,9 @@ export class DiskBudget implements SpaceBudget {
     const spec = await this.host.store.spec();
     if (spec === undefined) throw new Fault('refused', 'this node has not been configured yet');
     const freeAfter = async (path: string) =>
-      (await files.freeBytes(path)) + (await copies.bytesOn(path, await copies.list()));
+      (await files.freeBytes(path)) +
+      (await copies.bytesOn(path, await copies.list())) +
+      (await this.snapshots.scratchBytes(path));
     const remainingBytes = Math.max(0, (await freeAfter(spec.etcd.dataDir)) - addedBytes);
     const dbSizeBytes = restoredBytes || this.planned.dbSizeBytes;
     const forecastBackups = async () => {

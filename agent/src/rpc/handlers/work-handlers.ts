@@ -35,7 +35,10 @@ export const workHandlers: Pick<Handlers, Extract<keyof AgentMethods, `work.${st
       otherDiskBytes: (await snapshots.work.capacity(snapshotDirectory, 'otherDisks')).freeBytes,
       memberCopyBytes: copied || 0,
       databaseBytes: stored || 0,
-      evictableBytes: dataDir === undefined ? 0 : await snapshots.copies.evictableBytes(dataDir),
+      evictableBytes:
+        dataDir === undefined
+          ? 0
+          : (await snapshots.copies.evictableBytes(dataDir)) + (await snapshots.scratchBytes(dataDir)),
     };
   },
   'work.forecast': (request, { budget }) => budget.forecast(request),

@@ -44,7 +44,7 @@ export const workMethods = defineMethods({
       memberCopyBytes: bytes,
       /** The size of the member's database file, or 0 without data. `disk.report` omits it while etcd is running. */
       databaseBytes: bytes,
-      /** The leftovers on etcd's disk, which a command can have deleted. */
+      /** The leftovers on etcd's disk, which a command can have deleted, and the running task's scratch files. */
       evictableBytes: bytes,
     }),
   },

@@ -7,7 +7,7 @@ const snapshot = { bytes: 150 * mebibyte, content: undefined };
 function askedFor(free: number, change: Partial<SnapshotSpace> = {}, otherDisk = 0): string | undefined {
   const work = { otherDiskBytes: otherDisk * mebibyte, memberCopyBytes: 700 * mebibyte, databaseBytes: 0 };
   const node = { name: 'n0', dataDir: '/data', freeBytes: free * mebibyte, work };
-  const [refusal] = diskSpaceRefusals(node, { ...snapshot, ...change });
+  const [refusal] = diskSpaceRefusals([node], { ...snapshot, ...change });
   return refusal && /at least ([\d.]+) MiB/.exec(refusal.next)![1];
 }
 
@@ -22,6 +22,20 @@ test.each<[string, number, Partial<SnapshotSpace>, number, string | undefined]>(
   ["the survivor's snapshot and its edit", 400, { builder: { node: 'n0', replaysLog: false } }, 0, '274'],
 ])('a restore asks for %s', (_, free, change, otherDisk, expected) => {
   expect(askedFor(free, change, otherDisk)).toBe(expected);
+});
+
+test('a refusal also names a node that has barely enough, which a few more writes would make refuse next', () => {
+  const nodes = [430, 500, 600].map((free, at) => ({
+    name: `n${at}`,
+    dataDir: '/data',
+    freeBytes: free * mebibyte,
+  }));
+  const withCopy = { ...snapshot, bytes: 2 * snapshot.bytes };
+  expect(diskSpaceRefusals(nodes.slice(1), withCopy)).toEqual([]);
+  expect(diskSpaceRefusals(nodes, withCopy).map(({ next }) => next.split(';')[0])).toEqual([
+    'free up disk space on n0: at least 94.0 MiB',
+    'free up disk space on n1: at least 24.0 MiB',
+  ]);
 });
 
 test('the plan says what remains, warns if that is too little for etcd or for snapshots, and names the displaced backups', () => {

@@ -30,11 +30,28 @@ export interface SpaceForecast {
   readonly displaced: readonly { readonly kind: string; readonly path: string }[];
 }
 
-/** Refuses only below the least that could work, but asks for the most that the command may need, so that it asks once. */
+/**
+ * Refuses only below the least that could work, but asks for the most that the command may need, so that it asks once.
+ * For the same reason, a refusal also names the nodes that have barely enough.
+ */
 export function diskSpaceRefusals(
-  { name, dataDir, freeBytes, work }: NodeSpace,
-  { bytes, content, holder, builder, isEdited }: SnapshotSpace,
+  nodes: readonly NodeSpace[],
+  snapshot: SnapshotSpace,
 ): { what: string; next: string }[] {
+  const needs = nodes.map((node) => ({ ...node, ...neededSpace(node, snapshot) }));
+  if (needs.every(({ freeBytes, leastBytes }) => freeBytes >= leastBytes)) return [];
+  return needs
+    .filter(({ freeBytes, mostBytes }) => freeBytes < mostBytes)
+    .map(({ name, dataDir, freeBytes, mostBytes }) => ({
+      what: `${name} has ${formatBytes(freeBytes)} free on the file system that contains ${dataDir}, but the restore needs ${formatBytes(mostBytes)} in addition to the existing data`,
+      next: `free up disk space on ${name}: at least ${formatBytes(mostBytes - freeBytes)}; a restore keeps the existing data on disk alongside the restored copy`,
+    }));
+}
+
+function neededSpace(
+  { name, work }: NodeSpace,
+  { bytes, content, holder, builder, isEdited }: SnapshotSpace,
+): { leastBytes: number; mostBytes: number } {
   const restoredBytes = bytes + restoreReserveBytes;
   const hasOtherDisk = (neededBytes: number) => work === undefined || work.otherDiskBytes >= neededBytes;
   const copyBytes = content !== undefined || hasOtherDisk(bytes + restoredBytes) ? 0 : bytes;
@@ -43,15 +60,9 @@ export function diskSpaceRefusals(
   const buildBytes = hasOtherDisk(replayBytes) ? 0 : replayBytes;
   const copies = (holder === name ? 0 : 1) + (isBuilder && isEdited ? 1 : 0);
   const leastBytes = Math.max(restoredBytes + copies * copyBytes, buildBytes);
-  if (freeBytes >= leastBytes) return [];
   // The host that has or builds the snapshot may also need an edited copy.
   const mostBytes = Math.max(restoredBytes + (isBuilder ? 2 : 1) * copyBytes, buildBytes) + adviceMarginBytes;
-  return [
-    {
-      what: `${name} has ${formatBytes(freeBytes)} free on the file system that contains ${dataDir}, but the restore needs ${formatBytes(mostBytes)} in addition to the existing data`,
-      next: `free up disk space on ${name}: at least ${formatBytes(mostBytes - freeBytes)}; a restore keeps the existing data on disk alongside the restored copy`,
-    },
-  ];
+  return { leastBytes, mostBytes };
 }
 
 export interface SpaceOutlook {

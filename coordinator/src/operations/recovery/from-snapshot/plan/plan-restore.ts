@@ -123,7 +123,12 @@ export function planRestore(
   | ({ readonly kind: 'restore' } & RestorePlan) {
   const left = [...facts.without, ...facts.removed];
   const desired = facts.nodes.filter(({ name }) => !left.includes(name));
-  const reasons = [...desired.flatMap((node) => refusalsOf(node, facts)), ...refusalsOfAll(desired, facts)];
+  const linked = desired.filter((node) => node.kind === 'linked');
+  const reasons = [
+    ...desired.flatMap((node) => refusalsOf(node, facts)),
+    ...diskSpaceRefusals(linked, facts.snapshot),
+    ...refusalsOfAll(desired, facts),
+  ];
   const overQuota = quotaProblems(facts);
   // Enforce the quota only if all members are up. The quota cannot be raised while a member is down, so enforcing it
   // could make a damaged cluster impossible to restore.
@@ -184,10 +189,7 @@ function quotaProblems({ snapshot: { bytes }, quotaBytes = Infinity }: RestoreFa
   return [{ what, ...refusalAdvice.snapshotOverQuota({ bytes }) }];
 }
 
-function refusalsOf(
-  node: RestoreNodeFacts,
-  { snapshot, leaveOut, unmanaged }: RestoreFacts,
-): RestoreRefusal[] {
+function refusalsOf(node: RestoreNodeFacts, { leaveOut, unmanaged }: RestoreFacts): RestoreRefusal[] {
   const { name } = node;
   const blockingNode = { node: name, exclude: leaveOut };
   if (node.kind === 'silent')
@@ -222,7 +224,6 @@ function refusalsOf(
       ...otherFileSystemAdvice(blockingNode),
     });
   reasons.push(...immovableDataRefusals(node));
-  reasons.push(...diskSpaceRefusals(node, snapshot));
   return reasons;
 }
 
