@@ -13,6 +13,8 @@ export function defineMonitoringGuideTests(): void {
     await replay.waitUntilHealthy();
     await replay.run('monitoring', 'status', { index: 0, varies });
     await replay.run('monitoring', 'certs check');
+    await replay.world.cluster.must(['restart', 'etcd1', '--yes']);
+    await replay.run('monitoring', 'audit list');
   });
 
   test('the status names a host whose programs have stopped', async () => {
