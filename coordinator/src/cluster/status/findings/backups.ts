@@ -190,10 +190,10 @@ function findNoSpaceForSnapshot(full: readonly DiskBudgetRow[], isBlocked: boole
     const margin = next ? `; snapshots.minFreeBytes reserves ${formatBytes(next.minFreeBytes)}` : '';
     return `${node} needs ${formatBytes(next ? next.missingBytes + adviceMarginBytes : missingBytes)} more in ${directory}${margin}`;
   });
-  const mayLowerMargin = short.every(
-    ({ next }) => next === undefined || next.missingBytes + adviceMarginBytes <= next.minFreeBytes,
-  );
-  const alternative = mayLowerMargin ? ', or lower snapshots.minFreeBytes by as much' : '';
+  const isReserved = (marginBytes: number) =>
+    short.every(({ next }) => next === undefined || next.missingBytes + marginBytes <= next.minFreeBytes);
+  const lowering = isReserved(adviceMarginBytes) ? 'by as much' : 'to 0';
+  const alternative = isReserved(0) ? `, or lower snapshots.minFreeBytes ${lowering}` : '';
   return [
     problemOf('retentionShort', {
       nodes,
