@@ -1,9 +1,7 @@
 /** Undoes deletions under a real API server and the controller manager that carried them out. The tests run in order. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { expectExit, type RunningProgram, sleep } from '../support/index.js';
-import { repoRoot } from '../support/programs.js';
+import { ManualPage } from '../support/manual/page.js';
 import { needs } from '../tools/needs.js';
 import { waitMs } from '../worlds/history/archived-cluster.js';
 import {
@@ -369,9 +367,10 @@ describe.runIf(hasTools)('Kubernetes', () => {
       `${type}\nkind: ClusterConfiguration\nkubernetesVersion: v${kubernetesVersion}
 etcd: { external: { endpoints: ["${endpoint}"], caFile: /tls/ca.pem, certFile: /tls/k8s.pem, keyFile: /tls/key.pem } }`,
     ]);
-    const phases = readFileSync(join(repoRoot, 'docs/guides/migrate.md'), 'utf8').match(
-      /^ +kubeadm init .*/gm,
-    )!;
+    const phases = new ManualPage('docs/guides/migrate.md')
+      .steps('kubeadm')
+      .flatMap(({ commands }) => commands)
+      .filter((command) => command.startsWith('kubeadm init '));
     // kubeadm refuses to advertise a loopback address, so the network namespace gets another.
     await plane.must(`ip address add 192.0.2.1/32 dev lo; mkdir -p node/etc/kubernetes
       for name in admin super-admin; do cp kubeconfig node/etc/kubernetes/$name.conf; done

@@ -33,13 +33,14 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
+import { ManualPage } from '../support/manual/page.js';
 import { startS3FaultProxy } from '../support/s3-fault-proxy.js';
 import { credentialsText, startS3Server } from '../support/s3-server.js';
 import { needs } from '../tools/needs.js';
 
-const procedure = /^## Rebuild in stages$(.*?)^#/ms.exec(
-  readFileSync(join(import.meta.dirname, '../../docs/guides/lost-cluster.md'), 'utf8'),
-)![1]!;
+const procedure = new ManualPage('docs/guides/lost-cluster.md')
+  .steps('rebuild-in-stages')
+  .flatMap(({ commands }) => commands);
 const confirmed = ['--yes', '--confirm', 'test'];
 const ecdsa = '{ algo: ecdsa, size: 256 }';
 
@@ -319,7 +320,7 @@ function defineTests({ address, auth }: { address?: string; auth: boolean }): vo
       's3.ini': join(safe, 's3.ini'),
       'cluster.yaml': fresh.topologyFile,
     };
-    const remaining = [...procedure.matchAll(/^ {4}coordinator (.*?)(?: +#.*)?$/gm)].map(([, line]) => line!);
+    const remaining = procedure.map((command) => command.replace('coordinator ', ''));
     const next = async (code: number, ...more: string[]): Promise<ProgramOutcome> => {
       const words = remaining.shift()!.replace(/ > .*/, '').split(' ');
       const outcome = await fresh.coordinator([...words.map((word) => paths[word] ?? word), ...more]);

@@ -1,8 +1,9 @@
 /** An etcd without an agent in the world's network namespace, on which the commands of "etcd does not start" run. */
 
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type RunningProgram, repoRoot } from '../../support/index.js';
+import type { RunningProgram } from '../../support/index.js';
+import { anchorOf } from '../../support/manual/code-blocks.js';
+import { ManualPage } from '../../support/manual/page.js';
 import type { KubernetesWorld } from './kubernetes-world.js';
 
 const peerURL = 'http://127.0.0.1:2380';
@@ -31,10 +32,12 @@ export class UnmanagedEtcd {
     await this.running?.ended;
   }
 
-  /** Runs the first block of commands under a heading, and returns their output. This class stands in for systemd. */
+  /** Runs the commands under a heading, and returns their output. This class stands in for systemd. */
   async followGuide(heading: string): Promise<string> {
-    const guide = readFileSync(join(repoRoot, 'docs/guides/etcd-does-not-start.md'), 'utf8');
-    const [block] = /(^ {4}.*\n)+/m.exec(guide.split(`# ${heading}\n`)[1]!)!;
+    const block = new ManualPage('docs/guides/etcd-does-not-start.md')
+      .steps(anchorOf(heading))
+      .flatMap(({ language, text }) => (language === 'sh' ? [text] : []))
+      .join('');
     const script = block
       .replaceAll(/^ *systemctl .*$/gm, 'true')
       .replaceAll('PEER_URL', peerURL)
