@@ -18,7 +18,7 @@ import { powerOff, wipeDataDir } from '../loopback/faults.js';
 import { confirmed, GuideReplay, yes } from './guide-replay.js';
 
 const applicationKeys = {
-  '/app/pool-size': '20',
+  '/app/pool-size': '10',
   '/app/routes/billing': '10.0.1.11:8080',
   '/app/routes/search': '10.0.1.12:8080',
   '/app/routes/shop': '10.0.1.13:8080',
@@ -60,6 +60,8 @@ export function defineRecoveryGuideTests(): void {
 
   test('a delete is undone', async () => {
     const { cluster } = replay.world;
+    // The first writes may precede the agents' monitoring, and then have no time or user. The guide shows this one.
+    await putKey(cluster, '/app/pool-size', '20');
     const { header } = await etcdctl(cluster, 'del', '--prefix', '/app/routes/');
     placeholders.REVISIONS = String(header.revision);
     const undo = 'data restore /app/routes/ --deleted REVISIONS';
