@@ -20,8 +20,9 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
+import { ManualPage } from '../support/manual/page.js';
 import { freePorts } from '../support/ports.js';
-import { repoRoot, runProgram, startProgram } from '../support/programs.js';
+import { runProgram, startProgram } from '../support/programs.js';
 import { type S3FaultProxy, startS3FaultProxy } from '../support/s3-fault-proxy.js';
 import { ageBinary, credentialsText, startS3Server } from '../support/s3-server.js';
 import { needs } from '../tools/needs.js';
@@ -240,9 +241,12 @@ describe.runIf(needs('s3'))('snapshots in a bucket', () => {
   test.runIf(needs('etcd 3.7.5'))('the documented age and etcdutl commands restore a snapshot', async () => {
     const { etcd, etcdctl, etcdutl } = etcdBinaries('3.7.5');
     writeFileSync(path('NAME.db.age'), await bucket.get(keysOf(good).data, 1024 ** 2));
-    const page = readFileSync(join(repoRoot, 'docs/guides/offsite.md'), 'utf8');
+    const { commands } = new ManualPage('docs/guides/offsite.md').step('age --decrypt');
     const documented = (name: string) =>
-      new RegExp(`^ {4}${name} (--d.*|snapshot.*)$`, 'm').exec(page)![1]!.split(' ');
+      commands
+        .find((command) => command.startsWith(`${name} `))!
+        .split(' ')
+        .slice(1);
     const cwd = cluster.dir;
     expectExit(await runProgram(ageBinary(), documented('age'), { cwd }), 0);
     expectExit(await runProgram(etcdutl!, documented('etcdutl'), { cwd }), 0);

@@ -1,9 +1,11 @@
 /** Operators copy the policies and the lifecycle rule from docs/guides/offsite.md. */
-import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { ManualPage } from '../support/manual/page.js';
 
-const page = readFileSync(new URL('../../docs/guides/offsite.md', import.meta.url), 'utf8');
-const examples = [...page.matchAll(/```json\n(.*?)```/gs)].map(([, json]) => JSON.parse(json!));
+const examples = new ManualPage('docs/guides/offsite.md')
+  .steps()
+  .filter(({ language }) => language === 'json')
+  .map(({ text }) => JSON.parse(text));
 
 test('the lifecycle rule expires noncurrent versions and never a current backup', () => {
   const rules = examples.flatMap(({ Rules = [] }) => Rules);
