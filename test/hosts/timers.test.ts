@@ -1,19 +1,17 @@
 /** The coordinator's packaged timers under real systemd. The fetch timer is enabled as in docs/guides/backup.md. */
 
 import { copyFileSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { ManualPage } from '../support/manual/page.js';
 import { pollUntil } from './lab/commands.js';
 import { distributionOnly } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { checkoutDir } from './lab/paths.js';
 import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
 
 /** The space and the dash must survive the escaping in the unit name. */
 const directory = '/srv/etcd backup-1';
-const manual = readFileSync(join(checkoutDir, 'docs/guides/backup.md'), 'utf8');
-const enable = /^ {4}(systemctl enable --now "etcd-coordinator-fetch@.*)$/m.exec(manual)![1]!;
+const manual = new ManualPage('docs/guides/backup.md', { values: { '/srv/backup': `'${directory}'` } });
 const often = '[Timer]\nOnCalendar=\nOnCalendar=*:*:0/10\nRandomizedDelaySec=0\nAccuracySec=1s\n';
 const signer = `touch /root/ca-serial /etc/ca-serial /usr/local/ca-serial /srv/ca-serial
 cat /tmp/ca-key
@@ -63,25 +61,30 @@ snapshots: { every: 1h, minFreeBytes: 0 }
 
   test('the snapshot fetch timer starts its service, which fails while the destination directory is missing', async () => {
     host.write('/etc/systemd/system/etcd-coordinator-fetch@.timer.d/often.conf', often);
-    await replayShellBlock(host, enable.replace('/srv/backup', `'${directory}'`));
+    await replayShellBlock(host, manual.step('systemctl enable').text);
     await logged('EXIT_STATUS=2');
     await logged('UNIT_RESULT=exit-code');
   });
 
   test('once the destination directory exists, the next timer run copies a valid snapshot into it', async () => {
-    await host.must('mkdir', directory);
+    await replayShellBlock(host, manual.step('mkdir').text);
     await logged('JOB_TYPE=start', 'JOB_RESULT=done');
     await host.must('coordinator', 'snapshot', 'verify', await fetched());
     expect(await host.must('journalctl', '-u', 'etcd-coordinator-fetch@*')).toContain(await fetched());
   });
 
-  test('the snapshot fetch timer copies a snapshot again after a power cut', async () => {
+  test('the snapshot fetch timer copies a snapshot again after a power cut, with the documented override', async () => {
+    const override = '/etc/systemd/system/etcd-coordinator-fetch@.service.d/override.conf';
+    host.write(override, manual.step('ExecStart=').text);
     await host.must('systemctl', 'stop', await unit('timer'), await unit('service'));
     await host.must('sh', '-c', 'rm "$1"/* && sync', 'sh', directory);
     await host.powerCut();
     await host.boot();
     await logged('JOB_TYPE=start', 'JOB_RESULT=done');
     expect(await fetched()).toMatch(/\.fetched-\w+\.snapshot\.db$/);
+    expect(await host.must('systemctl', 'show', '-p', 'ExecStart', await unit('service'))).toContain(
+      '--keep 30',
+    );
   });
 
   test('the renewal sandbox protects the system, but allows what external signers do', async () => {
