@@ -5,20 +5,19 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ManualPage } from '../support/manual/page.js';
 import { needs } from '../tools/needs.js';
 import { ClientApplication } from './lab/application.js';
 import { uninstallEtcdAndTools } from './lab/etcd-packages.js';
 import { distributionOnly, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { checkoutDir } from './lab/paths.js';
 import { type LabMirror, startLabMirror } from './lab/release-mirror.js';
 import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
 import { mainPid } from './lab/services.js';
 
-const sections = readFileSync(join(checkoutDir, 'docs/guides/lost-coordinator.md'), 'utf8').split('\n## ');
-const commandsOf = (section: string) => [...section.matchAll(/^ {4}(\S.*)$/gm)].map(([, line]) => line!);
-const commands = commandsOf(sections[0]!);
+const page = new ManualPage('docs/guides/lost-coordinator.md');
+const installCoordinator = page.step('apt-get install').text;
 
 if (needs('etcd 3.6.18'))
   await hostSuite(uninstallEtcdAndTools, defineTests, { equip: () => distributionOnly });
@@ -90,13 +89,16 @@ coordinator apply -f cluster.yaml --converge --package etcd-agent_*.deb --recove
     await destroy(lost, operator);
     await prepareOperatorHost(lab, operator);
     writeFileSync(operator.path('/root/recovery.txt'), recoveryFile);
-    const [install, importState, ...replace] = commands;
-    await replayShellBlock(operator, install!);
-    const imported = await replayShellBlock(operator, importState!, 5);
-    for (const line of replace) expect(imported).toContain(line.split('   #')[0]!.trim());
+    await replayShellBlock(operator, installCoordinator);
+    const imported = await replayShellBlock(operator, page.step('state import /var/lib/etcd-agent').text, 5);
+    await replayShellBlock(operator, page.step('rm recovery.txt').text);
+    const replace = ['coordinator topology', 'apply -f cluster.yaml'].flatMap(
+      (text) => page.step(text).commands,
+    );
+    for (const line of replace) expect(imported).toContain(line);
 
     await lost.boot();
-    await operator.sh('rm /root/recovery.txt /root/.ssh/id_ed25519*');
+    await operator.sh('rm /root/.ssh/id_ed25519*');
     await prepareOperatorHost(lab, operator);
     for (const line of replace) await replayShellBlock(operator, line);
     const status = await replayShellBlock(operator, 'coordinator status');
@@ -112,8 +114,7 @@ coordinator apply -f cluster.yaml --converge --package etcd-agent_*.deb --recove
     }
   }
 
-  test('four commands on a surviving node restore three members, and a revoked client stays rejected', async () => {
-    expect(commands).toHaveLength(4);
+  test('the documented commands on a surviving node restore three members, and a revoked client stays rejected', async () => {
     await deployClients(etcd0);
     await loseAndReplace(etcd0, etcd1);
   });
@@ -129,9 +130,9 @@ coordinator apply -f cluster.yaml --converge --package etcd-agent_*.deb --recove
   test('without a recovery file, a new coordinator adopts the two remaining members and adds a third', async () => {
     await destroy(etcd2, etcd0);
     await prepareOperatorHost(lab, etcd0);
-    await replayShellBlock(etcd0, commands[0]!);
-    const section = sections.find((text) => text.startsWith('Without an export'))!;
-    const script = commandsOf(section).map((line) =>
+    await replayShellBlock(etcd0, installCoordinator);
+    const adoption = page.steps('without-an-export').flatMap(({ commands }) => commands);
+    const script = adoption.map((line) =>
       line
         .replaceAll('HOST', etcd1.address)
         .replace('CLUSTER', 'etcd-cluster')

@@ -2,22 +2,22 @@
 
 import { X509Certificate } from 'node:crypto';
 import { copyFileSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { issueCertificate, readCertificate, renewAuthority } from '@etcd-agent/pki';
 import { expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
 import { etcdBinaries } from '../support/etcd-binaries.js';
+import { ManualPage } from '../support/manual/page.js';
 import { pollUntil, pollUntilMatches, waitMsMax } from './lab/commands.js';
 import { agentFromPackage, type HostSoftware, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { slowThreshold } from './lab/operator.js';
-import { checkoutDir, runDir } from './lab/paths.js';
+import { runDir } from './lab/paths.js';
 import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
 import { mainPid, unitProperty, waitForState } from './lab/services.js';
 
 const guide = 'docs/guides/lost-coordinator.md';
-const page = readFileSync(join(checkoutDir, guide), 'utf8');
+const page = new ManualPage(guide);
 const agentDir = '/var/lib/etcd-agent';
 const version = '3.5.30';
 
@@ -30,11 +30,15 @@ await hostSuite(() => {}, reissueAndAdopt, {
 
 function reissueAndAdopt(lab: Lab): void {
   const [first, second] = lab.hosts as [LabHost, LabHost, LabHost];
-  const adoption = commandsIn('Without an export')
+  const adoption = page
+    .steps('without-an-export')
+    .flatMap(({ commands }) => commands)
     .filter((line) => !line.startsWith('etcdctl '))
     .map((line) => line.replaceAll('HOST', second.address).replace('CLUSTER', 'production'));
   const afterInspect = adoption.findIndex((line) => line.includes('adopt inspect')) + 1;
-  const [reissue, apply, issueClient] = commandsIn('Expired certificates') as [string, string, string];
+  const reissue = page.step('bash reissue.sh').text;
+  const apply = page.step('apply -f cluster.adopted.yaml').text;
+  const issueClient = page.step('certs client NAME').text;
   const reissueAll = reissue.replace(/HOST(\d)/g, (_, number) => lab.hosts[number - 1]!.address);
   const typed = (...block: string[]) => replayShellBlock(first, `${block.join('\n')}\n`);
   const operator = 'eval "$(coordinator env)"';
@@ -48,7 +52,7 @@ function reissueAndAdopt(lab: Lab): void {
     copyFileSync(etcdBinaries(version).etcdctl, first.path('/root/etcdctl'));
     copyFileSync('/usr/bin/openssl', first.path('/usr/bin/openssl'));
     first.write('/usr/lib/ssl/openssl.cnf', readFileSync('/etc/ssl/openssl.cnf', 'utf8'));
-    first.write('/root/reissue.sh', /```bash\n(.*?)```/s.exec(page)![1]!);
+    first.write('/root/reissue.sh', page.step('openssl req').text);
     const { file, sha256 } = etcdArchive(runDir, version);
     copyFileSync(file, first.path('/root/etcd.tar.gz'));
     const nodes = lab.hosts.map(({ name, address }) => ({ name, address }));
@@ -153,14 +157,6 @@ async function skipStartDelay(host: LabHost): Promise<void> {
   const command = /no other node has newer data.*?: (.*)/.exec(stdout)?.[1];
   // The command blocks until the cluster has a quorum.
   if (command !== undefined) await host.run('timeout', '5', 'sh', '-c', command);
-}
-
-function commandsIn(heading: string): string[] {
-  const section = page
-    .replace(/```.*?```/gs, '')
-    .split(`## ${heading}`)[1]!
-    .split('\n## ')[0]!;
-  return [...section.matchAll(/^ {4}(\S.*)$/gm)].map(([, line]) => line!);
 }
 
 function read(host: LabHost, path: string): string {

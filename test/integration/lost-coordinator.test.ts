@@ -13,6 +13,7 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
+import { ManualPage } from '../support/manual/page.js';
 import { needs } from '../tools/needs.js';
 import { eventLines, readPastRepairs } from '../worlds/loopback/agent-record.js';
 import { type EtcdCredentials, requestV2 } from '../worlds/loopback/etcd-access.js';
@@ -74,10 +75,10 @@ test("after the coordinator is lost, an agent's etcd client certificate is enoug
     '--cert': 'certificates/etcd-client.pem',
     '--key': 'keys/etcd-client-key.pem',
   };
-  const manual = readFileSync(join(import.meta.dirname, '../../docs/guides/lost-coordinator.md'), 'utf8');
+  const fetchCredentials = new ManualPage('docs/guides/lost-coordinator.md').step('mkdir -m 700 rescue').text;
   connection = ['--endpoints', nodes[0]!.clientURL];
   for (const [option, file] of Object.entries(copies)) {
-    expect(manual).toContain(file);
+    expect(fetchCredentials).toContain(file);
     copyFileSync(join(nodes[0]!.stateDir, file), path(`copy${option}`));
     connection.push(option, path(`copy${option}`));
   }
