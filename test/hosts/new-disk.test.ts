@@ -7,7 +7,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Problem } from '@etcd-agent/protocol';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { readTutorial } from '../support/tutorial.js';
+import { ManualPage, type Step } from '../support/manual/page.js';
 import { dataDir, fastHealing } from '../worlds/hosts/hosts-world.js';
 import { ClientApplication } from './lab/application.js';
 import { mustRun, pollUntil, pollUntilMatches, waitMsMax } from './lab/commands.js';
@@ -93,18 +93,20 @@ function defineTests(lab: Lab): void {
   test('the guide moves the data to a new disk, and the member keeps its ID', async () => {
     const ids = await waitForHealthyCluster(lab);
     const disk = await attachDisk(etcd1, 'guide');
-    const [pause, copy, start, resume] = readTutorial('../guides/replace-host.md', { '/dev/sdb1': disk });
-    const runFirstLine = (block: string) => lab.expect(0, ...block.split('\n')[0]!.split(' ').slice(1));
-    await runFirstLine(pause!.text);
-    await etcd1.sh(copy!.text);
+    const page = new ManualPage('docs/guides/replace-host.md', { values: { '/dev/sdb1': disk } });
+    const step = (command: string) => page.step(command, { section: 'move-the-data-to-a-new-disk' });
+    const runFirstCommand = ({ commands }: Step) => lab.expect(0, ...commands[0]!.split(' ').slice(1));
+    await runFirstCommand(step('coordinator heal pause'));
+    await etcd1.sh(step('systemctl stop etcd').text);
     await pollUntilMatches(
       /would run startEtcd/,
       async () => (await lab.coordinator(['explain', 'etcd1'])).stdout,
     );
     expect(await unitProperty(etcd1, 'etcd', 'MainPID')).toBe('0');
-    await etcd1.sh(`umount ${dataDir}; ${fstabCommand(disk)}`);
-    await etcd1.sh(start!.text);
-    await runFirstLine(resume!.text);
+    await etcd1.must('umount', dataDir);
+    etcd1.write('/etc/fstab', step('ext4 defaults').text);
+    await etcd1.sh(step('systemctl start etcd').text);
+    await runFirstCommand(step('coordinator heal resume'));
     expect(await waitForHealthyCluster(lab)).toEqual(ids);
     expect(await etcd1.must('findmnt', '-no', 'SOURCE', dataDir)).toBe(disk);
     await etcd1.shutDown();

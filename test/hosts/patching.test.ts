@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, expect, test } from 'vitest';
 import { ansiblePlaybook } from '../support/ansible.js';
+import { ManualPage } from '../support/manual/page.js';
 import { needs } from '../tools/needs.js';
 import { HostsWorld } from '../worlds/hosts/hosts-world.js';
 import { listedOutages } from '../worlds/hosts/listed-outages.js';
@@ -30,9 +31,9 @@ import {
 } from './lab/ssh.js';
 import { WebhookReceiver } from './lab/webhook.js';
 
-const guide = readFileSync(join(checkoutDir, 'docs/guides/patch-hosts.md'), 'utf8');
+const guide = new ManualPage('docs/guides/patch-hosts.md');
 const play = join(checkoutDir, 'docs/guides/patch-hosts.yml');
-const oneLiner = /^ *(etcd-agent drain && .*)$/m.exec(guide)![1]!;
+const oneLiner = guide.step('etcd-agent drain && reboot').text.trim();
 /** Longer than the webhook's delay. */
 const offMs = 12_000;
 const patiently = { timeout: 150_000, interval: 2_000 };
@@ -110,7 +111,7 @@ function defineTests(lab: Lab): void {
 
   test('the Ansible play reboots every host', async () => {
     const startedMs = Date.now();
-    expect(guide).toContain(readFileSync(play, 'utf8').replace(/^#.*\n/, ''));
+    expect(guide.step('hosts: etcd').text).toBe(readFileSync(play, 'utf8').replace(/^#.*\n/, ''));
     const inventory = { etcd: { hosts: Object.fromEntries(lab.hosts.map(({ address }) => [address, {}])) } };
     const file = join(runDir, 'inventory.json');
     await mustRun('tee', [file], { input: JSON.stringify(inventory) });
@@ -225,7 +226,7 @@ function defineTests(lab: Lab): void {
     const database = new PatroniHosts('db1', etcd0, etcd1, etcd1);
     await setUpWithoutFailsafe(lab, database);
     await database.waitForLog(etcd1, /started streaming WAL/);
-    etcd0.write('/root/patch.sh', /^#!\/bin\/sh[\s\S]*?(?=^```)/m.exec(guide)![0]);
+    etcd0.write('/root/patch.sh', guide.step('patronictl switchover').text);
     await rebootWith(etcd0, 'chmod +x /root/patch.sh && /root/patch.sh');
     await database.waitForLog(etcd1, /received switchover request|Cleaning up failover key/);
     expect(await database.shell('patronictl list -f tsv | cut -f 2,4')).toContain('etcd1\tLeader');

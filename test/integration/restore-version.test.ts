@@ -12,6 +12,7 @@ import {
   rotatingEtcdVersion,
   type TestCluster,
 } from '../support/index.js';
+import { ManualPage } from '../support/manual/page.js';
 import { needs } from '../tools/needs.js';
 import {
   bootstrapWithArchiving,
@@ -147,9 +148,13 @@ test.runIf(needs('etcd 3.3.25'))(
 );
 
 function documentedCommands(values: Readonly<Record<string, string>>): string[][] {
-  const page = readFileSync(new URL('../../docs/guides/upgrade.md', import.meta.url), 'utf8');
-  const section = page.split(/^#+ /m).find((text) => text.startsWith('Back to 3.4 or 3.3'))!;
-  return [...section.matchAll(/^ {4}coordinator (.+)$/gm)].map((line) =>
-    line[1]!.split(' ').map((word) => values[word] ?? word),
+  const steps = new ManualPage('docs/guides/upgrade.md').steps('back-to-34-or-33');
+  return steps.flatMap(({ commands }) =>
+    commands.map((line) =>
+      line
+        .split(' ')
+        .slice(1)
+        .map((word) => values[word] ?? word),
+    ),
   );
 }
