@@ -1,6 +1,6 @@
 // What is in a package, whatever its format: paths, modes and bytes, made from the build, the runtime and the files beside
 // this one. Nothing here looks at a clock or at a directory's order.
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { bundleProgram } from '../scripts/setup/esbuild.mjs';
@@ -8,6 +8,7 @@ import { root } from '../scripts/setup/paths.mjs';
 import { commandsOf } from './commands.mjs';
 import { compiledFiles } from './compiled.mjs';
 import { completions } from './completion.mjs';
+import { installedDocs } from './installed-docs.mjs';
 import { copyrightFile, licencesOf } from './licences.mjs';
 import { manualPage } from './manual.mjs';
 import { folderOf } from './packages.mjs';
@@ -163,18 +164,13 @@ function manualFile({ command, manual }, release, commands) {
   };
 }
 
-/** What a person reads at night, on a host that may reach nothing else. */
 function guides({ name }) {
-  const folder = join(root, 'docs');
-  return readdirSync(folder, { recursive: true })
-    .filter((file) => /\.(md|yml)$/.test(file) && !file.startsWith('dev/'))
-    .sort()
-    .map((file) => ({
-      path: `/usr/share/doc/${name}/${file}`,
-      mode: 0o644,
-      contents: readFileSync(join(folder, file)),
-      kind: 'document',
-    }));
+  return installedDocs(root).map(({ path, contents }) => ({
+    path: `/usr/share/doc/${name}/${path}`,
+    mode: 0o644,
+    contents,
+    kind: 'document',
+  }));
 }
 
 const documents = {
@@ -200,12 +196,6 @@ const documents = {
       kind: 'licence',
     },
     { path: `/usr/share/licenses/${name}/copyright`, mode: 0o644, contents: copyright, kind: 'licence' },
-    {
-      path: `/usr/share/doc/${name}/CHANGELOG.md`,
-      mode: 0o644,
-      contents: readFileSync(join(root, 'CHANGELOG.md')),
-      kind: 'document',
-    },
   ],
 };
 

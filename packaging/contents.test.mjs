@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { configKeys, configSchema } from '../agent/dist/host/config.js';
 import { definitions } from '../coordinator/dist/cli/definitions/index.js';
@@ -12,9 +12,11 @@ import {
   unsupportedChanges,
 } from '../coordinator/dist/store/topology/changes/change-rules.js';
 import { topologyJsonSchema } from '../coordinator/dist/store/topology/schema/schema.js';
+import { root } from '../scripts/setup/paths.mjs';
 import { commandsOf, flattened } from './commands.mjs';
 import { commandsPage } from './commands-page.mjs';
 import { completions } from './completion.mjs';
+import { installedDocs } from './installed-docs.mjs';
 import { copyrightFile, licencesOf } from './licences.mjs';
 import { manualPage } from './manual.mjs';
 import { packages } from './packages.mjs';
@@ -54,6 +56,38 @@ describe('licenses', () => {
       'Comment: left 1.0.0\nCopyright: Copyright (c) 2020 Left\nLicense: MIT (left)\n Copyright (c) 2020 Left\n .\n use it\n',
     );
     expect(text).toContain(' of Node\n .\n and V8\n');
+  });
+});
+
+describe('the installed manual', () => {
+  const pages = new Map(installedDocs(root).map(({ path, contents }) => [path, contents]));
+
+  test('links only to files that are installed', () => {
+    const links = [...pages].flatMap(([page, text]) =>
+      [...text.matchAll(/(?:\]\(|src=")(?!https?:)([^)#"\s]+)/g)].map(([, path]) => ({ page, path })),
+    );
+    expect(links.length).toBeGreaterThan(300);
+    expect(links.filter(({ page, path }) => !pages.has(join(dirname(page), path)))).toEqual([]);
+  });
+
+  test("redirects the links to and from the changelog, and names a developers' page instead of linking to it", () => {
+    const checkout = mkdtempSync(join(work, 'checkout-'));
+    const sources = {
+      'CHANGELOG.md': '[a](docs/guides/a.md#top) [b](#local) [c](https://example.org/c.md)',
+      'docs/guides/a.md': '[changes](../../CHANGELOG.md) [tests](../dev/testing.md#jobs)',
+      'docs/dev/testing.md': '',
+    };
+    for (const [path, text] of Object.entries(sources)) {
+      mkdirSync(dirname(join(checkout, path)), { recursive: true });
+      writeFileSync(join(checkout, path), text);
+    }
+    expect(installedDocs(checkout)).toEqual([
+      {
+        path: 'guides/a.md',
+        contents: '[changes](../CHANGELOG.md) tests (`docs/dev/testing.md#jobs` in the source tree)',
+      },
+      { path: 'CHANGELOG.md', contents: '[a](guides/a.md#top) [b](#local) [c](https://example.org/c.md)' },
+    ]);
   });
 });
 
