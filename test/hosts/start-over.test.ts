@@ -2,10 +2,9 @@
  * A new user with sudo creates a cluster on bare Debian hosts, replaces a lost host, destroys the cluster and creates
  * another. After the README's commands, every command is one that the coordinator has printed. The tests run in order.
  */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ManualPage } from '../support/manual/page.js';
 import { needs } from '../tools/needs.js';
 import { pollUntilMatches } from './lab/commands.js';
 import { addSudoUser, sudoUser } from './lab/el-profile.js';
@@ -13,16 +12,13 @@ import { uninstallEtcdAndTools } from './lab/etcd-packages.js';
 import { distributionOnly, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import { commandMsMax, type Lab } from './lab/lab.js';
-import { checkoutDir, fiveHostNames } from './lab/paths.js';
+import { fiveHostNames } from './lab/paths.js';
 import { type LabMirror, startLabMirror } from './lab/release-mirror.js';
 import { prepareOperatorHost } from './lab/replay.js';
 
-const readme = readFileSync(join(checkoutDir, 'README.md'), 'utf8');
-const [install, template, apply] = [
-  /^apt-get install .*/m,
-  /^coordinator template .*/m,
-  /^coordinator apply .*/m,
-].map((pattern) => pattern.exec(readme)![0]) as [string, string, string];
+const readme = new ManualPage('README.md');
+const [install] = readme.step('apt-get install').commands as [string];
+const [template, apply] = readme.step('coordinator template').commands as [string, string];
 const home = `/home/${sudoUser}`;
 
 if (needs('etcd 3.6.18'))

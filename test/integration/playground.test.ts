@@ -26,6 +26,7 @@ import {
   startProgram,
   waitFor,
 } from '../support/index.js';
+import { ManualPage } from '../support/manual/page.js';
 import { interruptInTerminal } from '../support/terminal.js';
 
 const { etcd, etcdctl } = etcdBinaries(defaultEtcdVersion);
@@ -409,10 +410,7 @@ describe('demo', () => {
 });
 
 test('the README playground commands work verbatim in a new shell in a checkout', async () => {
-  const readme = readFileSync(join(repoRoot, 'README.md'), 'utf8');
-  const block = [...readme.matchAll(/^```\n([\s\S]*?)^```$/gm)].find(([, text]) =>
-    text!.includes('playground up'),
-  )![1]!;
+  const block = new ManualPage('README.md').step('playground up').text;
   expect(block).toContain('/tmp/playground');
   const words = `cd '${repoRoot}'\n${block.replaceAll('/tmp/playground', join(home, 'pasted'))}`;
   // The PATH includes node, but neither etcdctl nor this checkout.
