@@ -1,13 +1,13 @@
 /** Adopts the runbook's cluster with the real packages and the commands of docs/guides/adopt.md, typed on the first host. */
 
 import { readFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { etcdArchive } from '../support/etcd-archive.js';
+import { ManualPage } from '../support/manual/page.js';
 import { distributionOnly, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import { commandMsMax, type Lab } from './lab/lab.js';
-import { checkoutDir } from './lab/paths.js';
 import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
 import { AdoptionFixture } from './layouts/adoption.js';
 import { withoutAgent } from './layouts/agents.js';
@@ -15,8 +15,7 @@ import { acceptedAsPeer } from './layouts/peer-access.js';
 import { runbookLayout } from './layouts/runbook.js';
 import * as scenario from './layouts/scenario.js';
 
-const page = readFileSync(join(checkoutDir, 'docs', 'guides', 'adopt.md'), 'utf8');
-const lines = /\n\n((?: {4}.*\n)+)/.exec(page)![1]!.replace(/\\\n/g, '').trim().split(/\n */);
+const lines = new ManualPage('docs/guides/adopt.md').step('coordinator adopt take').commands;
 const exported = lines.filter((line) => line.startsWith('export '));
 const commands = lines.filter((line) => !exported.includes(line));
 
