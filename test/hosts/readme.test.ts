@@ -1,23 +1,26 @@
 /**
  * Replays the code blocks of "Create a cluster" in README.md on hosts without etcd, adding only a mirror of etcd's releases.
+ * docs/guides/install.md has the same commands, and shows their output. The last tests follow docs/guides/uninstall.md.
  * The tests also perform the steps that its text describes: copying the packages, and editing the topology later.
  */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ManualPage } from '../support/manual/page.js';
 import { needs } from '../tools/needs.js';
+import { asInManual } from './lab/as-shown.js';
 import { uninstallEtcdAndTools } from './lab/etcd-packages.js';
 import { distributionOnly, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import { commandMsMax, type Lab } from './lab/lab.js';
-import { checkoutDir, fiveHostNames, hostNames } from './lab/paths.js';
+import { fiveHostNames, hostNames } from './lab/paths.js';
 import { type LabMirror, startLabMirror } from './lab/release-mirror.js';
 import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
 
-const section = readFileSync(join(checkoutDir, 'README.md'), 'utf8')
-  .split(/^#+ /m)
-  .find((text) => text.startsWith('Create a cluster'))!;
-const blocks = [...section.matchAll(/^```\n([\s\S]*?)^```$/gm)].map(([, text]) => text!);
+const blocks = new ManualPage('README.md')
+  .steps('create-a-cluster')
+  .map(({ text }) => text)
+  .filter((text) => !text.includes('adopt inspect'));
+const installGuide = new ManualPage('docs/guides/install.md', { asShown: asInManual });
+const uninstallGuide = new ManualPage('docs/guides/uninstall.md', { asShown: asInManual });
 
 if (needs('etcd 3.6.18', 'etcd 3.7.5'))
   await hostSuite(uninstallEtcdAndTools, defineTests, {
@@ -26,7 +29,7 @@ if (needs('etcd 3.6.18', 'etcd 3.7.5'))
   });
 
 function defineTests(lab: Lab): void {
-  const [first, , , spare] = lab.hosts as [LabHost, LabHost, LabHost, LabHost];
+  const [first, , third, spare] = lab.hosts as [LabHost, LabHost, LabHost, LabHost];
   const converge = (options: string) =>
     first.runWith(
       { timeoutMs: commandMsMax },
@@ -66,6 +69,11 @@ function defineTests(lab: Lab): void {
     expect(blocks[2]).toBe(`${template}\n${apply}\n`);
   });
 
+  test("the installation guide has the README's commands", () => {
+    const commands = installGuide.steps('install-and-create-a-cluster').flatMap((step) => step.commands);
+    expect(commands).toEqual([blocks[1]?.trim(), template?.replace(/ +#.*/, ''), apply]);
+  });
+
   test('the hosts have no Node.js, no agent and no etcd', async () => {
     const programs = 'for name in node etcd-agent coordinator etcd etcdctl; do command -v $name; done';
     for (const host of lab.hosts) expect((await host.run('sh', '-c', programs)).stdout).toBe('');
@@ -98,7 +106,7 @@ function defineTests(lab: Lab): void {
   });
 
   test('apply --converge downloads etcd once and creates a healthy cluster', async () => {
-    await replayShellBlock(first, apply!);
+    installGuide.step(apply!).expectOutput(await replayShellBlock(first, apply!));
     expect(await members()).toEqual(hostNames.map((name) => `${name} healthy 3.6.18`));
     expect(mirror.requests.slice(1)).toEqual([
       '/v3.6.18/SHA256SUMS',
@@ -106,6 +114,14 @@ function defineTests(lab: Lab): void {
     ]);
     expect(await first.sh('ls /tmp')).not.toContain('etcd-release');
     await replayShellBlock(first, 'eval "$(coordinator env)"; etcdctl put /kept value');
+  });
+
+  test('status reports the new cluster as the installation guide shows', { tags: 'extended' }, async () => {
+    // The guide moves this file off the host.
+    await first.must('rm', '/root/recovery.txt');
+    const status = installGuide.step('coordinator status');
+    const raftIndexAndTerm = /\d+ +\d+$/;
+    status.expectOutput(await replayShellBlock(first, status.text), [/\bvoter\b/, raftIndexAndTerm]);
   });
 
   test('changing the version upgrades etcd', async () => {
@@ -161,29 +177,33 @@ function defineTests(lab: Lab): void {
     expect(mirror.requests.slice(5)).toEqual(['/v3.7.5/etcd-v3.7.5-linux-amd64.tar.gz']);
   });
 
+  test('etcd keeps running when only the agent is removed', { tags: 'extended' }, async () => {
+    await replayShellBlock(first, uninstallGuide.step('coordinator snapshot save').text);
+    for (const step of uninstallGuide.steps('removing-the-agent'))
+      step.expectOutput(await replayShellBlock(third, step.text));
+  });
+
   test('the removal commands in docs/guides/uninstall.md leave no files and no etcd process on a host', {
     tags: 'extended',
   }, async () => {
-    const page = readFileSync(join(checkoutDir, 'docs/guides/uninstall.md'), 'utf8');
-    const [, removal] = /^## Removing everything\n[\s\S]*?\n((?: {4}.*\n)+)/m.exec(page) ?? [];
-    const last = lab.hosts.at(-1)!;
-    await replayShellBlock(last, removal!);
+    await replayShellBlock(spare, uninstallGuide.step('apt-get purge -y etcd-agent').text);
+    expect(await replayShellBlock(spare, uninstallGuide.step('pgrep').text, 1)).not.toContain('etcd');
     const createdPaths =
       '/etc/etcd /etc/etcd-agent /etc/systemd/system/etcd.service.d /usr/local/lib/etcd-agent /var/lib/etcd-agent';
-    const left = await last.run(
-      'sh',
-      '-c',
-      `ls -d ${createdPaths} /var/lib/etcd/default.etcd*; pgrep -x etcd`,
-    );
+    const left = await spare.run('sh', '-c', `ls -d ${createdPaths} /var/lib/etcd/default.etcd*`);
     expect(left.stdout).toBe('');
   });
 
   test('purging the coordinator keeps the CA keys and reports that', { tags: 'extended' }, async () => {
     const keys = 'sha256sum /var/lib/etcd-coordinator/ca/*-key.pem';
     const before = await first.must('sh', '-c', keys);
-    const output = await first.must('apt-get', 'purge', '-y', '-q', 'etcd-coordinator');
+    const purge = uninstallGuide.step('apt-get purge -y etcd-coordinator');
+    const output = await replayShellBlock(first, purge.text);
+    purge.expectOutput(output);
     expect(output).toContain('Kept: /var/lib/etcd-coordinator, which contains the CA keys');
     expect((await first.run('sh', '-c', 'command -v coordinator')).stdout).toBe('');
     expect(await first.must('sh', '-c', keys)).toBe(before);
+    await replayShellBlock(first, uninstallGuide.step('rm -rf /var/lib/etcd-coordinator').text);
+    expect((await first.run('test', '-e', '/var/lib/etcd-coordinator')).code).toBe(1);
   });
 }
