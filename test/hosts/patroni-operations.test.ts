@@ -2,26 +2,30 @@
  * Follows docs/guides/patroni.md with Debian 12's Patroni (db1) and the newest release (db2) on one etcd cluster. Then it
  * runs each command that changes the cluster as its output says, while both databases take writes. The tests run in order.
  */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ManualPage } from '../support/manual/page.js';
 import { needs } from '../tools/needs.js';
+import { asInManual } from './lab/as-shown.js';
 import { uninstallEtcdAndTools } from './lab/etcd-packages.js';
 import type { LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import { commandMsMax, type Lab } from './lab/lab.js';
 import { newestPatroni } from './lab/layers.js';
-import { checkoutDir, fiveHostNames } from './lab/paths.js';
+import { fiveHostNames } from './lab/paths.js';
 import { PatroniHosts } from './lab/patroni-hosts.js';
+import { patroniSetup } from './lab/patroni-setup.js';
 import { type LabMirror, startLabMirror } from './lab/release-mirror.js';
 import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
 
-const blocksOf = (page: string) =>
-  [...readFileSync(join(checkoutDir, page), 'utf8').matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map(
-    ([, text]) => text!,
-  );
-const [installCoordinator, createCluster] = blocksOf('docs/tutorials/production.md');
-const [issueCertificate, startPatroni, addUser] = blocksOf('docs/guides/patroni.md');
+const installGuide = new ManualPage('docs/guides/install.md');
+/** The lab's hosts are all named after etcd. Patroni's members get the names that a reader's database hosts might have. */
+const asShown = (printed: string) =>
+  asInManual(printed)
+    .replaceAll('etcd1  |', 'pg1    |')
+    .replaceAll('etcd3  |', 'pg2    |')
+    .replaceAll('runs etcd1', 'runs pg1')
+    .replaceAll('etcd3', 'pg2');
+const guide = new ManualPage('docs/guides/patroni.md', { asShown });
 
 if (needs('etcd 3.6.18', 'etcd 3.7.5'))
   await hostSuite(uninstallEtcdAndTools, defineTests, {
@@ -118,29 +122,40 @@ function defineTests(lab: Lab): void {
   afterAll(() => mirror?.stop());
 
   test('the guide leads from three addresses to a leader and a replica', async () => {
-    await replayShellBlock(operator, installCoordinator!);
-    await replayShellBlock(operator, mirror.adapt(createCluster!));
+    for (const { text } of installGuide.steps('install-and-create-a-cluster'))
+      await replayShellBlock(operator, mirror.adapt(text));
     for (const database of databases) {
       const adapt = (block: string) => block.replaceAll('db1', database.scope);
       const addresses = database.hosts.map(({ address }) => address);
+      await replayShellBlock(operator, adapt(guide.step('coordinator certs client').text));
       await replayShellBlock(
         operator,
-        adapt(issueCertificate!).replace('10.0.0.2 10.0.0.4', addresses.join(' ')),
+        adapt(guide.step('scp -r').text).replace('10.0.0.2 10.0.0.4', addresses.join(' ')),
       );
       for (const host of database.hosts) {
-        const network = host.address.replace(/\d+$/, '0');
-        await replayShellBlock(
-          host,
-          adapt(startPatroni!).replace('10.0.0.2', host.address).replace('10.0.0.0', network),
-        );
+        await replayShellBlock(host, adapt(patroniSetup(host)));
         await database.waitForLog(host, /INFO: no action/);
       }
+      await replayShellBlock(operator, adapt(guide.step('rm -rf db1 db1.yml').text));
+      for (const host of [operator, ...database.hosts])
+        expect(await host.must('find', '/root', '-name', 'client-key.pem')).toBe('');
       expect(await database.shell('patronictl list')).toMatch(/Leader[\s\S]*Replica/);
       await database.startWrites();
     }
     expect(await db1.shell('patroni --version')).toContain('3.0.2');
     expect(await db2.shell('patroni --version')).toContain(newestPatroni);
     expect(await patroniFindings()).toMatchObject([{ result: 'ok' }]);
+  });
+
+  test("the guide shows the members, and the plan of a reboot of the primary's host", async () => {
+    const list = guide.step('patronictl list', { section: 'check-the-result' });
+    const members = () => db1.shell(list.text);
+    await expect
+      .poll(members, { timeout: 60_000, interval: 2_000 })
+      .toMatch(/Replica \| running \| +1 \| +\d/);
+    list.expectOutput(await members(), [/\d+ \|$/]);
+    const reboot = guide.step('coordinator restart etcd1 --reboot --dry-run');
+    reboot.expectOutput(await replayShellBlock(operator, reboot.text));
   });
 
   test('check notes a missing failsafe_mode, without which the other tests run', async () => {
@@ -197,7 +212,7 @@ function defineTests(lab: Lab): void {
   });
 
   test('auth enable is refused until the older Patroni is paused, and its steps do not disturb PostgreSQL', async () => {
-    await replayShellBlock(operator, withPasswords(addUser!));
+    await replayShellBlock(operator, withPasswords(guide.step('etcdctl user add db1').text));
     const grants = linesAfter(await coordinator('auth enable --yes', 6), /next:/).slice(0, -1);
     expect(grants.join('\n')).toContain('--prefix=true /service/db2/');
     await replayShellBlock(operator, withPasswords(grants.join('\n')));

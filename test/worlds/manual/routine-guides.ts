@@ -1,8 +1,11 @@
-import { test } from 'vitest';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { etcdctl } from '../loopback/etcd-access.js';
 import { GuideReplay, yes } from './guide-replay.js';
 
 export function defineRoutineGuideTests(): void {
-  const replay = new GuideReplay(['slow', 'settings', 'manual-stages']);
+  const replay = new GuideReplay(['slow', 'settings', 'manual-stages', 'install', 'uninstall', 'patroni']);
 
   test('a cluster is inspected, and its file is applied', async () => {
     await replay.run('slow', 'status');
@@ -17,7 +20,49 @@ export function defineRoutineGuideTests(): void {
     await replay.run('manual-stages', 'bootstrap --reset', { more: yes, code: 6 });
   });
 
+  test('a Patroni cluster gets a certificate and its own user', async () => {
+    const { cluster, nodes } = replay.world;
+    const guide = replay.page('patroni');
+    const run = (...args: string[]) => etcdctl(cluster, nodes[0]!, args);
+    const out = join(cluster.dir, 'db1');
+    const issue = ['certs', 'client', 'db1', '--for', 'patroni', '--out', out];
+    guide.step('cat db1.yml').expectOutput((await cluster.must(issue)).stdout);
+    // The page deletes the key, and says that a renewal still works.
+    rmSync(out, { recursive: true });
+    await cluster.must(issue);
+
+    // These are the keys of a running Patroni.
+    const lease = `--lease=${(await run('lease', 'grant', '3600')).split(' ')[1]}`;
+    for (const name of ['pg1', 'pg2']) {
+      const member = { conn_url: `postgres://${name}/postgres`, api_url: `http://${name}/patroni` };
+      await run(
+        'put',
+        `/service/db1/members/${name}`,
+        JSON.stringify({ ...member, version: '4.1.6' }),
+        lease,
+      );
+    }
+    await run('put', '/service/db1/leader', 'pg1', lease);
+    await run('put', '/service/db1/config', '{"failsafe_mode":true}');
+    await replay.run('patroni', 'check --verbose');
+
+    // etcdctl would prompt for the password.
+    for (const command of guide.step('etcdctl user add db1').commands.slice(1))
+      await run(...command.replace('user add db1', '$&:secret').split(' ').slice(1));
+    await replay.run('patroni', 'auth enable --dry-run');
+    await replay.run('patroni', 'auth enable', { more: yes });
+    expect((await cluster.must(['auth', 'status'])).stdout).toContain('authentication is enabled');
+  });
+
   replay.testCoverage([
+    // The test above, with --out.
+    'certs client db1 --for patroni > db1.yml',
+    // test/hosts/readme.test.ts.
+    'template 10.0.0.1 10.0.0.2 10.0.0.3 --name prod --for patroni > cluster.yaml',
+    'apply -f cluster.yaml --converge --package etcd-agent_*.deb --recovery-file recovery.txt',
+    'snapshot save final.db --verify',
+    // test/hosts/patroni-operations.test.ts.
+    'restart etcd1 --reboot --dry-run',
     // test/integration/total-loss.test.ts.
     'topology > cluster.yaml',
     'backup init --recovery-file recovery.txt',
