@@ -107,7 +107,7 @@ function defineThreeNodeTests(): void {
     await waitFor('a plan that replaces the host', isPlanned, 120_000, 1_000);
     const replaced = await runConverge(cluster, confirmed);
     expectShown(cluster, 'replace-host', `coordinator ${converge}${withPackage}`, replaced);
-    await checkStatus('replace-host', 'a-host-was-reinstalled');
+    await checkStatus('replace-host', 'a-host-is-new-or-was-reinstalled');
   });
 
   test('the member of a lost host is removed, and added again when the host returns', async () => {
