@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { etcdctl } from '../loopback/etcd-access.js';
@@ -11,6 +11,9 @@ export function defineRoutineGuideTests(): void {
     await replay.run('slow', 'status');
     await replay.run('slow', 'explain NODE');
     await replay.run('slow', 'data top');
+    const { cluster } = replay.world;
+    const edit = replay.page('settings').step('electionTimeout').text;
+    cluster.writeTopology(readFileSync(cluster.topologyFile, 'utf8').replace(/^etcd:.*\n/m, edit));
     await replay.run('settings', 'apply -f cluster.yaml --converge', { more: yes });
     await replay.run('manual-stages', 'apply -f cluster.yaml --dry-run');
     await replay.run('manual-stages', 'apply -f cluster.yaml');
