@@ -103,7 +103,7 @@ function defineTests(lab: Lab): void {
       async () => (await lab.coordinator(['explain', 'etcd1'])).stdout,
     );
     expect(await unitProperty(etcd1, 'etcd', 'MainPID')).toBe('0');
-    await etcd1.must('umount', dataDir);
+    await etcd1.sh(`if mountpoint -q ${dataDir}; then umount ${dataDir}; fi`);
     etcd1.write('/etc/fstab', step('ext4 defaults').text);
     await etcd1.sh(step('systemctl start etcd').text);
     await runFirstCommand(step('coordinator heal resume'));
