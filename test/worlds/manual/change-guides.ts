@@ -1,4 +1,5 @@
 /** Replays the guides that restart, replace, add, upgrade and destroy members. The tests of each cluster run in order. */
+
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
@@ -13,6 +14,7 @@ import {
 } from '../../support/index.js';
 import { asOnRealHosts } from '../../support/manual/as-shown.js';
 import { ManualPage } from '../../support/manual/page.js';
+import { inTerminalOrder, markedOutput } from '../../support/manual/terminal-order.js';
 import { mockSsh } from '../../support/mock-ssh.js';
 import { startReleaseMirror } from '../../support/release-mirror.js';
 import { needs } from '../../tools/needs.js';
@@ -75,7 +77,9 @@ function defineThreeNodeTests(): void {
     const [first, second] = [world.cluster.node('etcd0'), world.cluster.node('etcd1')];
     await world.makeLeader(second);
     expectExit(await first.agentCommand(['drain']), 0);
-    const waiting = startProgram(programPaths.agent, ['--config', second.configFile, 'drain']);
+    const waiting = startProgram(programPaths.agent, ['--config', second.configFile, 'drain'], {
+      env: markedOutput,
+    });
     await waitFor('the second drain to wait', () => waiting.stderr().includes('etcd0 is drained'), 60_000);
     expectExit(await first.agentCommand(['drain', '--end']), 0);
     const drained = await waiting.ended;
@@ -140,7 +144,10 @@ function defineThreeNodeTests(): void {
 
   test('the cluster is destroyed', async () => {
     const { cluster } = replay.world;
-    const destroyed = await cluster.coordinator(['destroy', ...confirmed], { timeoutMs: 180_000 });
+    const destroyed = await cluster.coordinator(['destroy', ...confirmed], {
+      env: markedOutput,
+      timeoutMs: 180_000,
+    });
     expectShown(cluster, 'destroy', 'coordinator destroy', destroyed);
   });
 
@@ -241,7 +248,7 @@ function runConverge(
   const listed = cluster.nodes.filter(({ name }) => topology.includes(`name: ${name},`));
   const hosts = listed.flatMap(({ name }) => ['--host', `${name}=${name}`]);
   return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--converge', ...hosts, ...more], {
-    env: { ...mockSsh(cluster), ...env },
+    env: { ...mockSsh(cluster), ...markedOutput, ...env },
     cwd: cluster.dir,
     timeoutMs: 400_000,
   });
@@ -255,7 +262,7 @@ function expectShown(
   exitCode = 0,
 ): void {
   expectExit(outcome, exitCode);
-  pageOf(cluster, guide).step(command).expectOutput(`${outcome.stderr}${outcome.stdout}`);
+  pageOf(cluster, guide).step(command).expectOutput(inTerminalOrder(outcome));
 }
 
 /** All nodes share one address, so an address without a port is translated by the node's name before it. */

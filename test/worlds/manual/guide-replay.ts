@@ -1,8 +1,10 @@
 /** Runs the commands of some guides verbatim on a loopback cluster, and compares their output with the pages. */
+
 import { beforeAll, expect, test } from 'vitest';
 import { describeOutcome, type ProgramOutcome, rotatingEtcdVersion, waitFor } from '../../support/index.js';
 import { asOnRealHosts } from '../../support/manual/as-shown.js';
 import { ManualPage, type StepFilter } from '../../support/manual/page.js';
+import { inTerminalOrder, markedOutput } from '../../support/manual/terminal-order.js';
 import { HealingWorld } from '../loopback/healing-world.js';
 
 export const clusterName = 'prod';
@@ -54,12 +56,12 @@ export class GuideReplay {
     const stateDir = typed[0] === '--state' ? typed.splice(0, 2)[1] : undefined;
     const outcome = await this.world.cluster.coordinator(typed, {
       timeoutMs: 180_000,
+      env: markedOutput,
       ...(stateDir !== undefined && { stateDir }),
     });
     expect(outcome.code, `${line} ${describeOutcome(outcome)}`).toBe(options.code ?? 0);
-    // A command prints its plan and its progress to stderr, and then its result to stdout.
     if (step.showsOutput && step.commands.at(-1) === command)
-      step.expectOutput(`${outcome.stderr}${outcome.stdout}`, options.varies);
+      step.expectOutput(inTerminalOrder(outcome), options.varies);
     return outcome;
   }
 

@@ -1,9 +1,10 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { expectExit, type ProgramOutcome, type TestNode, waitFor } from '../../support/index.js';
+import { expectExit, type TestNode, waitFor } from '../../support/index.js';
 import { asOnRealHosts } from '../../support/manual/as-shown.js';
 import { ManualPage } from '../../support/manual/page.js';
+import { inTerminalOrder, markedOutput } from '../../support/manual/terminal-order.js';
 import { mockSsh } from '../../support/mock-ssh.js';
 import {
   continuousBackupYaml,
@@ -65,7 +66,7 @@ export function defineRecoveryGuideTests(): void {
     const { header } = await etcdctl(cluster, 'del', '--prefix', '/app/routes/');
     placeholders.REVISIONS = String(header.revision);
     const undo = 'data restore /app/routes/ --deleted REVISIONS';
-    const log = await cluster.must(['data', 'log', '/app/']);
+    const log = await cluster.must(['data', 'log', '/app/'], { env: markedOutput });
     replay
       .page('restore-keys')
       .step('coordinator data log /app/')
@@ -172,7 +173,7 @@ export function defineRecoveryGuideTests(): void {
     const hosts = cluster.nodes.flatMap(({ name }) => ['--host', `${name}=${name}`]);
     const applied = await cluster.coordinator(
       ['apply', '-f', cluster.topologyFile, '--converge', ...hosts, ...confirmed],
-      { env: mockSsh(cluster), cwd: cluster.dir, timeoutMs: 400_000 },
+      { env: { ...mockSsh(cluster), ...markedOutput }, cwd: cluster.dir, timeoutMs: 400_000 },
     );
     expectExit(applied, 0);
     // The guide's new hosts are 10.0.0.12 and 10.0.0.13.
@@ -224,12 +225,6 @@ export function defineRecoveryGuideTests(): void {
     const options = { more: confirmed, code: 3, varies: numbers };
     await replay.run('lost-quorum', 'recover --without etcd1 etcd2', options);
   }
-}
-
-/** A terminal shows a command's progress, then its result, and then its notes, which share stderr with the progress. */
-function inTerminalOrder({ stdout, stderr }: ProgramOutcome): string {
-  const progress = /^.*: done \([^)]*\)\n/s.exec(stderr)?.[0] ?? '';
-  return `${progress}${stdout}${stderr.slice(progress.length)}`;
 }
 
 /** Turns a powered-off node into a new host that runs an agent without an identity. */
