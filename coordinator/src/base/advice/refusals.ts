@@ -32,7 +32,7 @@ export const importStateAdvice =
   'import a state export into a new directory: coordinator --state NEWDIR state import FILE';
 
 export const noStateExportAdvice =
-  'if you have no export, adopt the cluster again, even if its certificates have expired: follow docs/guides/lost-coordinator.md';
+  "if you have no export, import an agent's copy with the recovery file, or adopt the cluster again, even if its certificates have expired: follow docs/guides/lost-coordinator.md";
 
 export const expiredWithoutStateAdvice =
   "if the certificates have expired and the cluster's state directory is lost: follow docs/guides/lost-coordinator.md#expired-certificates";
