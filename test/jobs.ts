@@ -234,7 +234,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/lost-cluster.test.ts': 90,
   'test/integration/lost-coordinator.test.ts': 120,
   'test/integration/maintenance.test.ts': 140,
-  'test/integration/manual.test.ts': 160,
+  'test/integration/manual.test.ts': 900,
   'test/integration/member-commands.test.ts': 60,
   'test/integration/member-reader.test.ts': 10,
   'test/integration/metrics.test.ts': 130,

@@ -2,12 +2,12 @@
 import { copyFileSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { EtcdError } from '@etcd-agent/etcd';
-import { beforeEach, expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { expectExit, runProgram, waitFor } from '../../support/index.js';
 import { asOnRealHosts } from '../../support/manual/as-shown.js';
 import { ManualPage } from '../../support/manual/page.js';
-import { programPaths, startProgram } from '../../support/programs.js';
+import { programPaths } from '../../support/programs.js';
 import { powerOff } from '../loopback/faults.js';
 import { GuideReplay, yes } from './guide-replay.js';
 
@@ -35,22 +35,6 @@ export function defineBackupGuideTests(): void {
   const replay = new BackupReplay(['backup', 'coordinator-state', 'lost-coordinator', 'database-size']);
   const { placeholders } = replay;
   const path = (name: string) => join(replay.world.cluster.dir, name);
-
-  // A command prints notes to stderr after its result. One pipe for both streams keeps the order that a reader sees.
-  beforeEach(() => {
-    const { cluster } = replay.world;
-    const merged = vi.spyOn(cluster, 'startCoordinator').mockImplementation((args, options = {}) => {
-      const state = ['--state', options.stateDir ?? cluster.stateDir];
-      const command = [process.execPath, programPaths.coordinator, ...state, ...args];
-      const env = { ETCD_AGENT_TEST_TIMERS: 'agentDownMsMax=2000' };
-      return startProgram('sh', ['-c', 'exec "$@" 2>&1', 'sh', ...command], {
-        ...options,
-        env,
-        cwd: cluster.dir,
-      });
-    });
-    return () => merged.mockRestore();
-  });
 
   /** Runs `coordinator topology > cluster.yaml`, and adds the keys of each YAML text to their sections. */
   async function editTopology(...edits: string[]): Promise<void> {
@@ -134,7 +118,7 @@ export function defineBackupGuideTests(): void {
     const fetched = await replay.run('backup', 'snapshot fetch --to /srv/backup', {
       varies: [/taken .* ago/],
     });
-    placeholders.FILE = /^fetched (\S+)/m.exec(fetched.stdout)?.[1] ?? '';
+    placeholders.FILE = /^fetched (\S+)/m.exec(`${fetched.stdout}${fetched.stderr}`)?.[1] ?? '';
     await replay.run('backup', 'snapshot verify FILE', { varies: numbers });
     await replay.run('backup', 'snapshot save /srv/backup --verify', { varies: numbers });
   });

@@ -57,6 +57,7 @@ export class GuideReplay {
     const outcome = await this.world.cluster.coordinator(typed, {
       timeoutMs: 180_000,
       env: markedOutput,
+      cwd: this.world.cluster.dir,
       ...(stateDir !== undefined && { stateDir }),
     });
     expect(outcome.code, `${line} ${describeOutcome(outcome)}`).toBe(options.code ?? 0);
