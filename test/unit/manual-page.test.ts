@@ -65,3 +65,8 @@ it('a renewal replaces outdated lines, and keeps the omissions and the indentati
   page.step('ls').expectOutput(printed);
   expect(read()).toBe(pageOf('Cluster test (abcdef01): 3 of 3 voters healthy', 'saved …'));
 });
+
+it('a UUID is ignored even if a part of it looks like a duration', () => {
+  const comparison = new SampleComparison('Undo restore 14c97908-874d-445c-a864-8346da01829e of prod\n');
+  expect(comparison.matches(['Undo restore 5b509fa1-d240-4b26-94bf-17e8ae3a0eb9 of prod'])).toBe(true);
+});

@@ -8,6 +8,8 @@ const ellipsis = '…';
 
 /** The values that differ between two runs, or between a test's hosts and a reader's. The order matters. */
 const variableParts: readonly RegExp[] = [
+  // A part of a UUID, such as 874d, can look like a duration.
+  /\b[0-9a-f]{8}(-[0-9a-f]{4,12}){4}\b/g,
   // Times and durations.
   /\d{4}-\d\d-\d\d([T ][\d:.]+Z?( UTC)?)?|\b\d\d:\d\d(:\d\d(\.\d+)?)?\b/g,
   /\b\d+(\.\d+)? ?(ms|s|min|h|d|days?|years?)\b( \d+ ?(s|min|h)\b)?/g,

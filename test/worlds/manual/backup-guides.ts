@@ -154,7 +154,7 @@ export function defineBackupGuideTests(): void {
 
   test("a refresh shows and takes a colleague's changes", async () => {
     const { cluster } = replay.world;
-    const colleague = { stateDir: path('colleague') };
+    const colleague = { stateDir: path('colleague'), cwd: cluster.dir };
     const copy = join(cluster.node('etcd1').stateDir, 'coordinator.state');
     await cluster.must(['state', 'import', copy, '--recovery-file', 'vault'], colleague);
     await editTopology('snapshots: { keep: 12 }');
