@@ -188,6 +188,8 @@ export function defineBackupGuideTests(): void {
   replay.testCoverage([
     // editTopology above.
     'topology > cluster.yaml',
+    // The colleague's import above, into another state directory.
+    'state import coordinator.state --recovery-file recovery.txt',
     // test/integration/lost-coordinator.test.ts, and test/hosts/lost-coordinator.test.ts over ssh.
     'adopt inspect --endpoints https://HOST:2379 --write cluster.yaml',
     'init -f cluster.yaml',
