@@ -44,9 +44,6 @@ export function findBackupProblems(summary: ClusterSummary): ClusterProblem[] {
 
 const backupBlockers = ['snapshotDirUnavailable', 'diskStalled', 'rejoinDataGone', 'resumeRepair'];
 
-/** Part of the message with which the agents of every release report too little space. */
-const spaceShortageText = 'and minFreeBytes require';
-
 function findOverdueSnapshots(
   { snapshots: { overdue, newest, noneSinceRestore, failures } }: ClusterSummary,
   full: readonly DiskBudgetRow[],
@@ -66,13 +63,11 @@ function findOverdueSnapshots(
       : [];
   }
   const nodes = failures.map(({ node }) => node);
-  const short = failures.filter(({ message }) => message.includes(spaceShortageText)).map(({ node }) => node);
+  const short = nodes.filter((name) => full.some(({ node }) => node === name));
   const failing = nodes.filter((node) => !short.includes(node));
   // The amount in an agent's event is older than the one in `retentionShort`, and covers only one snapshot.
   const details = failures.map(({ node, message }) =>
-    short.includes(node) && full.some((budget) => budget.node === node)
-      ? `${node}: there is no disk space for the next snapshot`
-      : `${node}: ${message}`,
+    short.includes(node) ? `${node}: there is no disk space for the next snapshot` : `${node}: ${message}`,
   );
   const addSpace = taskAction(short, 'add the missing disk space; the agents then retry');
   const fix =
