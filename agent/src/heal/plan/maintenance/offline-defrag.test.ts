@@ -27,7 +27,7 @@ it.each<[string, Partial<ObservedState>]>([
 
 it.each<[string, Partial<ObservedState>, RegExp]>([
   ['there are two voters', { cluster: cluster([0, 2], [0, 2]) }, /at least three voters/],
-  ['another voter is down', { cluster: cluster([0, 1, 2], [0, 2]) }, /1 of 3 voters healthy/],
+  ['another voter is down', { cluster: cluster([0, 1, 2], [0, 2]) }, /1 of 3 voters would be healthy/],
   ['an agent is unreachable', { peers: [peer(0), unreachablePeer(1)] }, /agent on etcd1/],
   ['an agent has not polled yet', { peers: [peer(0), peer(1, { bootstrapId: null })] }, /agent on etcd1/],
   ['a repair is about to begin', { peers: [peer(0), peer(1, { intent: 'rejoin' })] }, /about to be stopped/],

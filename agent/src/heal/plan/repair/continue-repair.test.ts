@@ -104,7 +104,7 @@ describe('a repair in progress', () => {
   });
 
   it('does not remove the member while too few other voters are healthy', () => {
-    expectWaiting(repairing({ cluster: cluster([0, 1, 2], [1]) }), /quorum: 1 of 3/);
+    expectWaiting(repairing({ cluster: cluster([0, 1, 2], [1]) }), /quorum: without this member, 1 of 3/);
   });
 
   it('is abandoned if the data reappears before the member is removed', () => {
@@ -340,7 +340,7 @@ describe('a repair in progress', () => {
       });
       expectWaiting(
         joining({ cluster: { ...all, healthy: [testMemberId(1)] } }),
-        /lost its data.*quorum: 1 of 3/,
+        /lost its data.*quorum: without this member, 1 of 3/,
       );
     });
 

@@ -104,7 +104,11 @@ describe('missing etcd data on the local node', () => {
       },
       /joining: etcd3 \(learner\)/,
     ],
-    ['only one voter is healthy', { cluster: cluster([0, 1, 2], [0]) }, /quorum: 1 of 3 .* 2 needed/],
+    [
+      'only one voter is healthy',
+      { cluster: cluster([0, 1, 2], [0]) },
+      /quorum: without this member, 1 of 3 .* needs 2/,
+    ],
     ['the cluster has only two voters', { cluster: cluster([0, 2], [0]) }, /quorum: at least three/],
   ])('is not repaired, and the reason is reported, if %s', (_, change, reason) => {
     expectWaiting(wipedState(change), reason);
@@ -240,7 +244,10 @@ describe('a hash mismatch without an alarm', () => {
   });
 
   it('is not repaired if the other voters lack quorum or the member could not be added again', () => {
-    expectWaiting(differing([2], { cluster: cluster([0, 1, 2], [0, 2]) }), /quorum: 1 of 3/);
+    expectWaiting(
+      differing([2], { cluster: cluster([0, 1, 2], [0, 2]) }),
+      /quorum: without this member, 1 of 3/,
+    );
     const five = cluster([0, 1, 2, 3, 4], [0, 1, 2, 3]);
     expectWaiting(
       differing([2], { cluster: five, peers: [peer(0), peer(1), peer(3), unreachablePeer(4)] }),

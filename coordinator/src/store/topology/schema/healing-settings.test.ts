@@ -58,8 +58,11 @@ it("the healing section has as many keys as the agent's policy", () => {
 it('the defaults in docs/concepts/healing.md match the schema', () => {
   const text = readFileSync(resolve(import.meta.dirname, '../../../../../docs/concepts/healing.md'), 'utf8');
   const units = { s: 's', min: 'm' } as const;
-  const table = text.slice(text.indexOf('## What is repaired'), text.indexOf('The names in parentheses'));
-  const documented = [...table.matchAll(/(\d+) (s|min) \(`(\w+)`\)/g)].map(([, amount, unit, key]) => [
+  const table = text.slice(
+    text.indexOf('## What the agent does unasked'),
+    text.indexOf('The names in parentheses'),
+  );
+  const documented = [...table.matchAll(/(\d+) (s|min)[a-z ]* \(`(\w+)`\)/g)].map(([, amount, unit, key]) => [
     key,
     `${amount}${units[unit as keyof typeof units]}`,
   ]);
