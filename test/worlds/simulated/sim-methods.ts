@@ -12,6 +12,7 @@ import type { SimHost } from './sim-host.js';
 export const realMethods: ReadonlySet<keyof AgentMethods> = new Set([
   'agent.hello',
   'agent.level',
+  'disk.damage',
   'etcd.restart',
   'etcd.start',
   'etcd.trial',
