@@ -45,7 +45,7 @@ await hostSuite(() => {}, defineTests, {
 });
 
 function defineTests(lab: Lab): void {
-  if (!hasTools) return void test.skip('patching');
+  if (!hasTools) return void test.skip('not run here: Prometheus or Ansible is missing');
   const [etcd0, etcd1, etcd2] = lab.hosts as [LabHost, LabHost, LabHost];
   const receiver = new WebhookReceiver();
   let world: HostsWorld;

@@ -1,7 +1,7 @@
 /**
  * Creates a cluster with the packages that the previous release builds, and replays the upgrade and rollback steps of
  * CHANGELOG.md while an application writes. Two hosts use the .deb, and the third identifies as EL and uses the .rpm.
- * The tests run in order.
+ * A colleague has a second state directory on another host. The tests run in order.
  */
 import { copyFileSync, cpSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -20,18 +20,17 @@ import { distributionOnly, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { slowThreshold } from './lab/operator.js';
-import { agentPackage, coordinatorRpm, releasedPackages } from './lab/packages.js';
+import { agentPackage, coordinatorPackage, coordinatorRpm, releasedPackages } from './lab/packages.js';
 import { checkoutDir } from './lab/paths.js';
-import { startLabMirror } from './lab/release-mirror.js';
 import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
 import { mainPid, waitForNewPid } from './lab/services.js';
 
 const changelog = readFileSync(join(checkoutDir, 'CHANGELOG.md'), 'utf8');
-/** The cluster has no recovery file, which the upgrade does not create. */
 const changelogPage = new ManualPage('CHANGELOG.md');
-const upgradeStep = changelogPage.step('--converge --package', { section: '050' });
-const rollbackStep = changelogPage.step('--allow-downgrades', { section: '050' });
-const backupNote = [{ id: 'stateNotBackedUp' }];
+const upgradeStep = changelogPage.step('--converge --package', { section: '060' });
+const rollbackStep = changelogPage.step('--allow-downgrades', { section: '060' });
+const refresh = 'coordinator state refresh';
+const issueCertificate = (name: string) => `coordinator certs client ${name} --out ${name}`;
 
 /** @param snapshotDir the topology's `snapshots.dir` */
 export async function releaseUpgradeSuite(snapshotDir?: string): Promise<void> {
@@ -51,6 +50,8 @@ export async function releaseUpgradeSuite(snapshotDir?: string): Promise<void> {
 function defineTests(lab: Lab, snapshotDir: string | undefined): void {
   const first = lab.host('etcd0');
   const replaced = lab.host('etcd1');
+  const colleague = replaced;
+  const drained = lab.host('etcd2');
   const shell = (commands: string) => replayShellBlock(first, commands);
   const etcdctl = (args: string) =>
     first.sh(
@@ -59,6 +60,7 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
   const put = async (value: string): Promise<number> =>
     JSON.parse(await etcdctl(`put /app/key ${value} -w json`)).header.revision;
   const status = async () => JSON.parse((await first.run('coordinator', 'status', '-o', 'json')).stdout);
+  const certificates = (host: LabHost) => host.must('coordinator', 'certs', 'list');
   const etcdPids = () => Promise.all(lab.hosts.map((host) => mainPid(host, 'etcd')));
   const quarantines = () =>
     readdirSync(replaced.path('/var/lib/etcd'))
@@ -119,7 +121,12 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
     };
     first.write('/root/cluster.yaml', JSON.stringify(topology));
     await shell(`apt-get install -y ./${basename(coordinatorDeb)}`);
-    await shell(`coordinator apply -f cluster.yaml --converge --package ${basename(deb)} ${basename(rpm)}`);
+    const packages = `${basename(deb)} ${basename(rpm)}`;
+    await shell(
+      `coordinator apply -f cluster.yaml --converge --package ${packages} --recovery-file recovery.txt`,
+    );
+    colleague.write('/root/recovery.txt', await first.must('cat', '/root/recovery.txt'));
+    await shell('rm recovery.txt');
     await shell(`coordinator member replace ${replaced.name} --yes`);
     await shell('coordinator monitoring export monitoring');
     await waitForSuccess('coordinator snapshot verify latest');
@@ -131,6 +138,20 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
     expect(before.snapshots).not.toEqual([]);
   }, 1_800_000);
 
+  test('a colleague imports the state with the previous release, and outdates the first directory', async () => {
+    const { coordinatorDeb } = await releasedPackages(previousRelease);
+    for (const file of [coordinatorDeb, await coordinatorPackage()])
+      copyFileSync(file, colleague.path(`/root/${basename(file)}`));
+    await replayShellBlock(
+      colleague,
+      `apt-get install -y ./${basename(coordinatorDeb)}
+      coordinator state import /var/lib/etcd-agent/coordinator.state --recovery-file recovery.txt
+      rm recovery.txt
+      ${issueCertificate('before-upgrade')}`,
+    );
+    expect(await certificates(first)).not.toContain('before-upgrade');
+  });
+
   test("the changelog's commands upgrade every agent, and etcd keeps running", async () => {
     // The application reads its certificate from this directory.
     cpSync(first.path('/var/lib/etcd-coordinator'), lab.stateDir, { recursive: true });
@@ -141,13 +162,16 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
 
     await shell(install!);
     const nodes = lab.hosts.map(({ name }) => name);
-    expect((await status()).problems).toMatchObject([{ id: 'buildsDiffer', nodes }, ...backupNote]);
+    expect((await status()).problems).toContainEqual(expect.objectContaining({ id: 'buildsDiffer', nodes }));
     // The changelog says to pass both packages for mixed hosts.
+    expect(await replayShellBlock(first, `${apply} ${basename(rpm)}`, 6)).toContain(refresh);
+    await shell(refresh);
+    expect(await certificates(first)).toContain('before-upgrade');
     await shell([`${apply} ${basename(rpm)}`, ...rest].join('\n'));
     await shell('coordinator monitoring export monitoring');
 
     expect(await status()).toMatchObject({
-      problems: backupNote,
+      problems: [],
       agents: nodes.map((name) => ({ name, version })),
     });
     expect(await etcdPids()).toEqual(before.pids);
@@ -161,6 +185,14 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
     expect(quarantines()).toEqual(before.quarantines);
     await waitForSuccess(`coordinator snapshot verify --until ${await put('upgraded')}`);
     expect(await etcdPids()).toEqual(before.pids);
+  });
+
+  test("the colleague's directory follows the first one after the upgrade of its coordinator", async () => {
+    await shell(issueCertificate('after-upgrade'));
+    await replayShellBlock(colleague, upgradeStep.text.split('\n')[0]!);
+    expect(await replayShellBlock(colleague, issueCertificate('refused'), 6)).toContain(refresh);
+    await replayShellBlock(colleague, `${refresh}; coordinator status`);
+    expect(await certificates(colleague)).toContain('after-upgrade');
   });
 
   test("the previous release's coordinator reports the status of the new agents", async () => {
@@ -196,44 +228,22 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
     await waitForSuccess('coordinator status');
   });
 
-  test("the changelog's steps undo what the previous release lacks, and etcd keeps running", async () => {
-    const pids = await etcdPids();
-    const original = readFileSync(first.path('/root/cluster.yaml'), 'utf8');
-    const converge = 'coordinator apply -f cluster.yaml --converge --yes';
-    const topology = JSON.parse(original);
-    const { sha256 } = topology.etcd.install;
-    const mirror = await startLabMirror(lab.hosts, ['3.6.18']);
-    try {
-      mirror.trustOn(first);
-      topology.etcd.install = { from: 'release', version: '3.6.18', mirror: mirror.url, sha256 };
-      topology.healing.stopped = '30m';
-      first.write('/root/cluster.yaml', JSON.stringify(topology));
-      await shell(`${converge} --recovery-file recovery.txt`);
-    } finally {
-      await mirror.stop();
+  test("the changelog's refresh gives both directories the colleague's last change", async () => {
+    await replayShellBlock(colleague, `${refresh}; ${issueCertificate('before-rollback')}`);
+    expect(changelog).toContain(`Run \`${refresh}\` for each directory`);
+    for (const host of [first, colleague]) {
+      await replayShellBlock(host, refresh);
+      expect(await certificates(host)).toContain('before-rollback');
     }
-
-    // An operator who skips these steps must be able to return to them.
-    const [, downgrade] = rollbackStep.text.split('\n');
-    await shell(downgrade!);
-    const skipped = await first.run('coordinator', 'status');
-    expect(skipped.stdout + skipped.stderr).toMatch(/cluster\.yaml.*damaged/);
-    await shell(upgradeStep.text.split('\n')[0]!);
-
-    const [, archives] = /The archive is in `(\S+)`/.exec(changelog)!;
-    const previous = JSON.parse(original);
-    previous.etcd.install = { from: 'file', file: `${archives}${sha256}`, sha256 };
-    first.write('/root/cluster.yaml', JSON.stringify(previous));
-    await shell(converge);
     await shell(`echo 'a long enough passphrase' > passphrase
       coordinator state export state.enc --passphrase-file passphrase`);
-    expect(await etcdPids()).toEqual(pids);
   });
 
-  test("the changelog's commands roll back every package, and etcd keeps running", async () => {
+  test("the changelog's commands roll back every package during a forgotten drain, and etcd keeps running", async () => {
     application = new ClientApplication(lab);
     upgradedRevision = await archive('before-rollback');
     await waitForSuccess('coordinator status');
+    await drained.must('etcd-agent', 'drain', '--for', '2h');
     const pids = await etcdPids();
     const kept = await snapshots();
     const { deb, rpm, version } = await releasedPackages(previousRelease);
@@ -246,9 +256,7 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
       copyFileSync(file, host.path(`/root/${basename(file)}`));
       await replayShellBlock(host, isEl ? `${dnfCommand} --releasever=8` : agent!);
     }
-    await shell(coordinator!);
-    const [, copy] = /delete `(\S+coordinator\.state)` on each node/.exec(changelog)!;
-    for (const host of lab.hosts) await host.must('rm', copy!);
+    for (const host of [first, colleague]) await replayShellBlock(host, coordinator!);
     const el = lab.host('etcd2');
     await replayShellBlock(el, `${dnfCommand!.replace('etcd-agent', 'etcd-coordinator')} --releasever=8`);
     expect(await el.must('coordinator', '--version')).toBe(version);
@@ -268,8 +276,15 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
     expect(await shell('coordinator --state imported status')).toContain('3 of 3 voters healthy');
   }, 900_000);
 
-  test("the previous release repairs a wipe again, next to the new release's working files", async () => {
-    await replaced.must('mkdir', '-p', '-m', '700', `${dataDir}/.etcd-agent-work/incoming`);
+  test("the previous release uses both directories, and does not know the drain's command", async () => {
+    for (const host of [first, colleague]) {
+      expect(await certificates(host)).toContain('before-rollback');
+      expect(await replayShellBlock(host, 'coordinator status')).not.toContain('newer copy');
+    }
+    expect((await drained.run('etcd-agent', 'drain')).code).toBe(2);
+  });
+
+  test('the previous release repairs a wipe again', async () => {
     await expectWipeRepaired(replaced);
     await application.close();
   });
@@ -289,6 +304,26 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
     )!;
     await shell(`coordinator restore ${snapshot} --until ${before.revision} --yes --confirm prod`);
     expect(await value()).toBe('archived');
+    await waitForSuccess('coordinator status');
+  }, 900_000);
+
+  test('a second upgrade finds the forgotten drain, which then ends as usual', async () => {
+    const { rpm, version } = await agentPackage();
+    const [install, apply] = upgradeStep.text.split('\n');
+    const pids = await etcdPids();
+    await shell(`${install}\n${apply} ${basename(rpm)}`);
+    const agents = lab.hosts.map(({ name }) => ({ name, version }));
+    expect(await status()).toMatchObject({ agents, drain: { node: drained.name } });
+    await drained.must('etcd-agent', 'drain', '--end');
+    await waitForSuccess('coordinator status');
+    expect((await status()).drain).toBeNull();
+    expect(await etcdPids()).toEqual(pids);
+  }, 900_000);
+
+  test('after a rollback, the previous release starts the etcd that was stopped for a drain', async () => {
+    await drained.sh('etcd-agent drain --for 2h && systemctl stop etcd');
+    const [, dnfCommand] = /`(dnf downgrade .+?)`/.exec(changelog)!;
+    await replayShellBlock(drained, `${dnfCommand} --releasever=8`);
     await waitForSuccess('coordinator status');
   }, 900_000);
 }

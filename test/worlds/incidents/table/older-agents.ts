@@ -4,7 +4,7 @@ import { type LoopbackOptions, type LoopbackSite, loopbackCluster } from '../sit
 import { hostIncidents } from './hosts.js';
 import { resourceIncidents, smallQuota } from './resources.js';
 
-export const previousRelease = 'dca79950';
+export const previousRelease = '9e698696';
 
 export const olderAgentIncidents = [
   withOlderAgents('two-members-wiped'),
