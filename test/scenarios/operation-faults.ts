@@ -33,6 +33,16 @@ export const operationScenarios: readonly FaultScenario[] = [
     ends: healed,
   },
   {
+    name: 'a node that the coordinator loses after the start of a restore stops its previous etcd',
+    nodes: 3,
+    faults: [
+      { atMs: 0, fault: { kind: 'restore' } },
+      { atMs: 40, fault: { kind: 'partition', from: ['coordinator'], to: ['follower'], oneWay: false } },
+      { atMs: 150_000, fault: { kind: 'mendNetwork' } },
+    ],
+    ends: healed,
+  },
+  {
     name: 'restoring a snapshot that was saved during a NOSPACE alarm leaves no active alarm',
     nodes: 3,
     faults: [

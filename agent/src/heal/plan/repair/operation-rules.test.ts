@@ -94,6 +94,18 @@ describe('local data from a previous cluster that a restore or bootstrap has rep
     expect(plannedStep(withPreviousData({ ...running, pause }))).toEqual({ kind: 'stopEtcd' });
   });
 
+  it('keeps serving during the operation, until a peer shows that it has continued without this node', () => {
+    const underOperation = { operation: '0c3f9f5e-6a5b-4d0e-9b0a-1d2e3f4a5b6c', command: 'resume' };
+    const held = {
+      service: observed().service,
+      own: observed().own,
+      localNode: localNode({ previousIds: [previous], underOperation }),
+    };
+    expect(plannedStep(withPreviousData(held))).toBeUndefined();
+    const peers = [peer(0, { generation: 5 }), peer(1)];
+    expect(plannedStep(withPreviousData({ ...held, peers }))).toEqual({ kind: 'stopEtcd' });
+  });
+
   it('triggers a normal repair, subject to the usual safety checks', () => {
     expect(plannedStep(withPreviousData())).toEqual({ kind: 'beginRepair', oldId: testMemberId(7) });
     expectWaiting(withPreviousData({ watchedMs: 0 }), /rejoinFormer: .*watched/);

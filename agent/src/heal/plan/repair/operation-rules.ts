@@ -21,7 +21,8 @@ export function fenceRule(observed: ObservedState): HealOutcome {
       peer.view.clusterId !== localNode.clusterId,
   );
   if (newer?.kind !== 'up') {
-    if (fencedBy === undefined || fencedBy <= localNode.generation) return noAction;
+    if (fencedBy === undefined || fencedBy <= localNode.generation)
+      return isLeftOutOfOperation(observed) ? stopPreviousClusterRule(observed) : noAction;
     const reason = `a peer reported a newer configuration (generation ${fencedBy}) with a different cluster ID`;
     return isStopped(observed)
       ? blockOutcome('fence', `${reason}: waiting for the coordinator`)
@@ -32,6 +33,14 @@ export function fenceRule(observed: ObservedState): HealOutcome {
   return isStopped(observed) && fencedBy === generation
     ? blockOutcome('fence', `${why}: waiting for the coordinator`)
     : stepOutcome('fence', { kind: 'stopEtcd' }, why, { generation });
+}
+
+/** Whether an operation has continued without this node, which the coordinator lost after sending it the new spec. */
+function isLeftOutOfOperation({ localNode, peers }: ObservedState): boolean {
+  return (
+    localNode.underOperation !== undefined &&
+    peers.some((peer) => peer.kind === 'up' && peer.view.generation > localNode.generation)
+  );
 }
 
 /**
