@@ -423,7 +423,18 @@ export class SafetyInvariants {
     const isLive = !cluster.host(node).service.hanging;
     // Until it has joined a quorum, a rolled-back member must be stopped as soon as an agent knows.
     const isRecalled = this.#startedBehind.has(node) && !running.ready;
-    if (isLive && !isRecalled && isOfNow && spec !== undefined && spec.generation >= record.generation) {
+    // New settings may be what restores the quorum, so an operator can restart a member that does not serve.
+    const truth = memberId === undefined ? undefined : this.#truthOf(memberId);
+    const isRescued =
+      cluster.host(node).isRepairingOnRequest && truth !== undefined && !this.#hasQuorum(truth);
+    if (
+      isLive &&
+      !isRecalled &&
+      !isRescued &&
+      isOfNow &&
+      spec !== undefined &&
+      spec.generation >= record.generation
+    ) {
       this.#mayChange(node, 'stops a live etcd');
       if (memberId !== undefined) this.#mayLose(node, memberId, 'stops');
     }

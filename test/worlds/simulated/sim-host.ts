@@ -116,6 +116,7 @@ export class SimHost {
   /** The outcome of a file change during which the agent dies. If undefined, it is random. */
   crashOutcome: CrashOutcome | undefined;
   freeBytes = () => 20 * 1024 ** 3;
+  #isRepairRequested = false;
   #agent: RunningAgent | undefined;
   /** Incremented to invalidate a scheduled agent start. */
   #epoch = 0;
@@ -225,6 +226,11 @@ export class SimHost {
     return (this.#agent?.ordered ?? 0) > 0;
   }
 
+  /** Whether the agent is restarting etcd for an operator who found the member down. */
+  get isRepairingOnRequest(): boolean {
+    return this.isExecutingRequest && this.#isRepairRequested;
+  }
+
   /** Handles a coordinator call; see sim-methods.ts. */
   async handleRequest<M extends keyof AgentMethods>(
     method: M,
@@ -260,7 +266,10 @@ export class SimHost {
     ) => Promise<RpcResult<AgentMethods, M>>;
     const counted = method.startsWith('operation.') ? 'operating' : 'ordered';
     const changes = counted === 'operating' || orders.includes(method);
-    if (changes) agent[counted] += 1;
+    if (changes) {
+      agent[counted] += 1;
+      this.#isRepairRequested = method === 'etcd.restart' && 'repair' in (params as object);
+    }
     try {
       return await handle(params, context);
     } finally {
