@@ -15,7 +15,7 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
-import { powerOff } from '../worlds/loopback/faults.js';
+import { deleteDataFiles, powerOff } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 let world: HealingWorld;
@@ -124,6 +124,14 @@ test.each(['before', 'after'])(
     if (when === 'after') await bootAtNewPort();
 
     await waitFor('etcd1 to be found', isHealthy, 30_000, 500);
+    if (when === 'before') {
+      // The repair needs the other two members, so the agents must find this one too.
+      const wiped = cluster.node('etcd2');
+      await powerOff(wiped);
+      deleteDataFiles(wiped);
+      await wiped.startAgent();
+      await waitFor('etcd2 to be repaired', isHealthy, 90_000, 500);
+    }
     expectExit(await apply(moved, '--yes'), 0);
     expectExit(await apply(previous, '--yes'), 0);
   },

@@ -36,6 +36,28 @@ export const changeScenarios: readonly FaultScenario[] = [
     ends: { kind: 'healed', withinMs: 240_000 },
   },
   {
+    name: 'a wiped member is repaired while a rolled-back move has left another at its new address',
+    nodes: 3,
+    faults: [
+      { atMs: 0, fault: { kind: 'moveNode', on: 'follower' } },
+      { atMs: 11, fault: { kind: 'powerCut', on: 'follower', forMs: 10_000 } },
+      { atMs: 11, fault: { kind: 'wipe', on: 'secondFollower', etcd: 'killed' } },
+      { atMs: 11, fault: { kind: 'powerCut', on: 'leader', forMs: 25_000 } },
+    ],
+    ends: { kind: 'healed', withinMs: 240_000 },
+  },
+  {
+    name: 'an interrupted move is resumed while the quorum is lost',
+    nodes: 3,
+    faults: [
+      { atMs: 0, fault: { kind: 'moveNode', on: 'follower' } },
+      { atMs: 10, fault: { kind: 'killCoordinator', forMs: 20_000 } },
+      { atMs: 10, fault: { kind: 'stopByHand', on: 'secondFollower' } },
+      { atMs: 10, fault: { kind: 'hang', on: 'leader' } },
+    ],
+    ends: { kind: 'healed', withinMs: 240_000 },
+  },
+  {
     name: 'a node is added and a new host later replaces the leader, and the cluster is healthy afterwards',
     nodes: 3,
     faults: [

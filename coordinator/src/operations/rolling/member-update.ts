@@ -10,6 +10,7 @@ import type { AgentConnections } from '../../cluster/link/connect.js';
 import type { MemberState } from '../../cluster/members/plan/member-states.js';
 import { queryStatuses } from '../../cluster/members/probe-members.js';
 import { saveClusterRecord } from '../../cluster/record/cluster-record.js';
+import { openCluster } from '../../cluster/record/open-cluster.js';
 import type { MaintenanceContext } from '../../cluster/record/open-maintenance.js';
 import { openMaintenanceContext } from '../../cluster/record/open-maintenance.js';
 import { recordWithPeerURLs, withoutPendingAddressChanges } from '../../cluster/record/plan/record-nodes.js';
@@ -98,14 +99,17 @@ export async function rollBackMemberUpdate(
     moving: attempted.length === 0 ? moving : [...(moving ?? []), ...attempted],
   };
   await saveClusterRecord(cluster.state, record, 'next');
-  const published = await publishSpecs(cluster, record, connections);
+  // The agents must probe both addresses too, or they count the member as down and postpone every repair.
+  const published = await publishSpecs(await openCluster(cluster.state.path), record, connections);
   if (attempted.length === 0 || !attempted.every(({ node }) => published.updated.includes(node))) return;
   const oldEndpoints = cluster.nodeAddresses
     .filter(({ name }) => attempted.some(({ node }) => node === name))
     .map(({ name, clientURL }) => ({ name, clientURL }));
   const statuses = await queryStatuses(oldEndpoints, current.credentials, statusMsMax);
-  if (!statuses.some(({ response }) => response instanceof EtcdError))
-    await saveClusterRecord(cluster.state, { ...published.record, moving }, 'next');
+  if (statuses.some(({ response }) => response instanceof EtcdError)) return;
+  const settled = { ...published.record, moving };
+  await saveClusterRecord(cluster.state, settled, 'next');
+  await publishSpecs(cluster, settled, connections);
 }
 
 /**
