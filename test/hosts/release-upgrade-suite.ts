@@ -311,7 +311,8 @@ function defineTests(lab: Lab, snapshotDir: string | undefined): void {
     const { rpm, version } = await agentPackage();
     const [install, apply] = upgradeStep.text.split('\n');
     const pids = await etcdPids();
-    await shell(`${install}\n${apply} ${basename(rpm)}`);
+    await shell(install!);
+    await shell(`${apply} ${basename(rpm)}`);
     const agents = lab.hosts.map(({ name }) => ({ name, version }));
     expect(await status()).toMatchObject({ agents, drain: { node: drained.name } });
     await drained.must('etcd-agent', 'drain', '--end');
