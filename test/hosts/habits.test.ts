@@ -6,6 +6,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { sleep } from '../support/wait.js';
 import { ClientApplication } from './lab/application.js';
 import { pollUntil, pollUntilMatches } from './lab/commands.js';
+import { installEtcdctl } from './lab/etcd-packages.js';
 import type { LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
@@ -213,6 +214,27 @@ function defineTests(lab: Lab): void {
     await etcd2.sh(
       `rm ${dropIn}; systemctl daemon-reload; systemctl reset-failed etcd; systemctl restart etcd`,
     );
+    await expectIntact();
+  });
+
+  test('a member starts again after an etcd outside the unit has purged its WAL', {
+    tags: 'extended',
+  }, async () => {
+    await lab.expect(0, 'heal', 'pause', '--for', '1h', '--reason', 'debugging');
+    await etcd2.must('systemctl', 'stop', 'etcd');
+    const newest = await etcd2.sh(`ls ${dataDir}/member/wal/*.wal | tail -1`);
+    await etcd2.sh(
+      'systemd-run --unit manual -p EnvironmentFile=/etc/etcd/etcd.conf etcd --max-wals 1 --snapshot-count 10',
+    );
+    installEtcdctl(etcd0);
+    const credentials = '--cacert etcd-root-ca.pem --cert etcd.pem --key etcd-key.pem';
+    const put = `ETCDCTL_API=3 etcdctl --endpoints https://${etcd0.address}:2379 ${credentials} put large`;
+    await etcd0.sh(`cd /etc/etcd; for write in $(seq 70); do head -c 1048576 /dev/zero | ${put}; done`);
+    await pollUntil('the segment is purged', 240_000, async () => {
+      return (await etcd2.run('test', '-e', newest)).code === 0 ? { notYet: newest } : { value: true };
+    });
+    await etcd2.sh('systemctl stop manual && systemctl start etcd');
+    await lab.expect(0, 'heal', 'resume');
     await expectIntact();
   });
 

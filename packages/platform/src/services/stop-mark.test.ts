@@ -24,3 +24,18 @@ test('a stop mark that may have survived a reboot counts only with the current b
   expect(await contradictsStopMark(files, paths, 'container-boot')).toBe(true);
   expect(await contradictsStopMark(files, paths, 'later-boot')).toBe(false);
 });
+
+test.each([
+  ['only later segments', ['2.wal', '3.wal'], false],
+  ['an earlier segment too', ['0.wal', '2.wal'], true],
+  ['only earlier segments', ['0.wal'], true],
+  ['no segment', [], true],
+])('a missing segment counts as purged only if no earlier one remains: %s', async (_, names, contradicts) => {
+  const files = {
+    ...linuxFiles,
+    readText: async () => mark.replaceAll('0.wal', '1.wal'),
+    list: async () => names,
+  };
+  const paths = { diskVerifiedFile: '/nonexistent/cleared', walDir: '/nonexistent/wal' };
+  expect(await contradictsStopMark(files, paths, 'container-boot')).toBe(contradicts);
+});

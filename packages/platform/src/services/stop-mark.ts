@@ -9,6 +9,7 @@ import { ignoreErrors } from '../errors/ignore-errors.js';
 import { FileError } from '../files/file-error.js';
 import type { Files } from '../files/files.js';
 import { WalChecksum } from './wal-checksum.js';
+import { walSegments } from './wal-mark.js';
 
 const chunkBytes = 1024 * 1024;
 const tmpfsMagic = 0x01021994;
@@ -25,7 +26,7 @@ export function stopMarkPaths(diskVerifiedFile: string) {
   };
 }
 
-/** Whether a stop mark from this boot exists and the WAL segment that it describes has lost data or is missing. */
+/** Whether a stop mark from this boot exists and the WAL segment that it describes has lost data or disappeared. */
 export async function contradictsStopMark(
   files: Files,
   { diskVerifiedFile, walDir }: { readonly diskVerifiedFile: string; readonly walDir: string },
@@ -38,11 +39,17 @@ export async function contradictsStopMark(
   if (boot !== bootId && !(await isOnTmpfs(stopMarkPaths(diskVerifiedFile).mark))) return false;
   const path = join(walDir, segment);
   const status = await files.stat(path);
-  if (status.kind !== 'file') return status.kind === 'missing';
+  if (status.kind !== 'file') return status.kind === 'missing' && !(await isPurged(files, walDir, segment));
   if ((await checksum.upTo(files, path, status.size)) === sum) return false;
   // An etcd that an operator ran outside the unit has only appended to the segment.
   const [count, writtenSum] = written.split(' ');
   return !(Number(count) > 0) || (await nonzeroChecksum(files, path, Number(count))) !== writtenSum;
+}
+
+/** An etcd that an operator ran outside the unit may have written so much that it deleted the segment. */
+async function isPurged(files: Files, walDir: string, segment: string): Promise<boolean> {
+  const [oldest] = (await walSegments(files, walDir).catch(ignoreErrors(FileError))) ?? [];
+  return oldest !== undefined && segment < oldest;
 }
 
 /** An unreadable mark has no `segment`. It proves nothing, and must not skip the caller's other WAL checks. */

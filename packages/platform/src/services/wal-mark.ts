@@ -126,7 +126,7 @@ export async function dataDirMatchesMark(
   );
 }
 
-async function walSegments(files: Files, walDir: string): Promise<readonly string[]> {
+export async function walSegments(files: Files, walDir: string): Promise<readonly string[]> {
   return (await files.list(walDir)).filter((name) => name.endsWith('.wal') && !name.startsWith('.'));
 }
 
