@@ -433,6 +433,7 @@ test.runIf(isRoot)(
 
 test.runIf(isRoot)(
   'format 14 opens with its past outage, and the member with a rolled-back disk stays stopped until it is replaced',
+  { tags: 'extended' },
   () => {
     const stdout = runFixture(
       14,
@@ -462,6 +463,42 @@ test.runIf(isRoot)(
     expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
     expect(stdout).toContain('the cluster did not serve for 16 to 23 s');
     expect(stdout).toMatch(/^replaced: .*3 of 3 voters healthy/m);
+    expect(stdout).toContain('restored: value-1 value-2 value-3\n');
+  },
+);
+
+test.runIf(isRoot)(
+  "format 15 opens with the agents' copies of the state, and its outdated directory takes a colleague's certificate",
+  () => {
+    const stdout = runFixture(
+      15,
+      '3.5.30',
+      `
+    keys() (eval "$(coordinator env)"; "$ETCDCTL" get key/ --prefix --print-value-only | xargs)
+    clients() { coordinator "$@" certs list | grep -Eo '^(first|second|third)' | sort | xargs; }
+    for attempt in $(seq 60); do coordinator health > /dev/null 2>&1 && break; sleep 1; done
+    echo "keys: $(keys)"
+    coordinator --state sealed state import state.sealed --passphrase-file passphrase
+    echo "exported: $(clients --state sealed)"
+    coordinator --state copy state import playground/etcd1/agent/coordinator.state --recovery-file recovery.txt
+    echo "copied: $(clients --state copy)"
+    coordinator certs client third --out third || echo "outdated: $?"
+    coordinator state refresh
+    coordinator certs client third --out third
+    coordinator --state colleague state refresh
+    echo "shared: $(clients --state colleague)"
+    coordinator backup verify --recovery-file recovery.txt
+    coordinator restore snapshot.db --yes --confirm playground
+    echo "restored: $(keys)"
+  `,
+      { AGENT: programPaths.agent },
+      startAgentsOnly,
+    );
+    expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+    expect(stdout).toContain('exported: first second\n');
+    expect(stdout).toContain('copied: first second\n');
+    expect(stdout).toContain('outdated: 6\n');
+    expect(stdout).toContain('shared: first second third\n');
     expect(stdout).toContain('restored: value-1 value-2 value-3\n');
   },
 );
