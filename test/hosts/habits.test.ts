@@ -224,7 +224,7 @@ function defineTests(lab: Lab): void {
     await etcd2.must('systemctl', 'stop', 'etcd');
     const newest = await etcd2.sh(`ls ${dataDir}/member/wal/*.wal | tail -1`);
     await etcd2.sh(
-      'systemd-run --unit manual -p EnvironmentFile=/etc/etcd/etcd.conf etcd --max-wals 1 --snapshot-count 10',
+      'systemd-run --unit manual --uid etcd -p EnvironmentFile=/etc/etcd/etcd.conf etcd --max-wals 1 --snapshot-count 10',
     );
     installEtcdctl(etcd0);
     const credentials = '--cacert etcd-root-ca.pem --cert etcd.pem --key etcd-key.pem';
