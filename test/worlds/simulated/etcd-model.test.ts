@@ -123,6 +123,19 @@ describe('a simulated cluster', () => {
     expect(cluster.leader()).toBe(next);
   });
 
+  it('transfers leadership although a write arrives before the election', async () => {
+    const cluster = await ModelCluster.started('transfer');
+    const [leader, next] = [cluster.leader(), cluster.followers()[0]!];
+    const to = (await cluster.call(next.admin.status())).memberId;
+    void leader.admin.moveLeader(to).catch(() => {});
+    for (let writes = 0; writes < 40; writes++) {
+      void leader.admin.put('a', 'b').catch(() => {});
+      await cluster.wait(0.2);
+    }
+    await cluster.wait(300);
+    expect(cluster.leader()).toBe(next);
+  });
+
   it('rejects writes until an active alarm is disarmed', async () => {
     const cluster = await ModelCluster.started('alarm');
     const [first] = cluster.members as [ModelMember];

@@ -90,7 +90,7 @@ export class Raft {
   #timeoutMs: number;
   #votes: { readonly pre: boolean; readonly term: number; readonly from: Set<MemberId> } | undefined;
   #changePending = 0;
-  #transfer: MemberId | undefined;
+  #transfer: { readonly to: MemberId; readonly untilMs: number } | undefined;
   readonly #leases = new Map<string, number>();
   #stopped = false;
   #votersOf: readonly MemberRow[] | undefined;
@@ -142,10 +142,11 @@ export class Raft {
   }
 
   /**
-   * Appends the command to the log. Does nothing on a non-leader, or for a membership change while another is pending.
+   * Appends the command to the log. Does nothing on a non-leader, during a leadership transfer, or for a membership
+   * change while another is pending.
    */
   propose(command: RaftCommand, request?: string): void {
-    if (this.role !== 'leader') return;
+    if (this.role !== 'leader' || this.#transferee() !== undefined) return;
     const change = isMembershipChange(command);
     if (change && this.#changePending > this.disk.applied.index) return;
     this.#append(command, request);
@@ -154,9 +155,9 @@ export class Raft {
     for (const id of this.progress.keys()) this.#sendAppend(id);
   }
 
-  /** Transfers leadership as soon as the transferee has the whole log. */
+  /** Transfers leadership as soon as the transferee has the whole log. Gives up after an election timeout. */
   transferTo(id: MemberId): void {
-    this.#transfer = id;
+    this.#transfer = { to: id, untilMs: this.outside.clock.nowMs + this.outside.electionMs };
     this.#finishTransfer(id);
   }
 
@@ -404,7 +405,7 @@ export class Raft {
     progress.sentAtMs = undefined;
     if (reply.kind === 'rejected') this.#onRejection(progress, reply);
     else if (reply.match > progress.match || progress.probing) this.#onProgress(progress, reply.match);
-    if (this.#transfer === from) this.#finishTransfer(from);
+    if (this.#transferee() === from) this.#finishTransfer(from);
     if (progress.next <= lastLogEntry(this.disk).index) this.#sendAppend(from);
   }
 
@@ -449,11 +450,15 @@ export class Raft {
     if (this.role === 'leader') this.#advanceCommit();
   }
 
+  #transferee(): MemberId | undefined {
+    const transfer = this.#transfer;
+    return transfer !== undefined && this.outside.clock.nowMs < transfer.untilMs ? transfer.to : undefined;
+  }
+
   #finishTransfer(id: MemberId): void {
-    if (this.progress.get(id)?.match === lastLogEntry(this.disk).index) {
-      this.#transfer = undefined;
+    if (this.progress.get(id)?.match === lastLogEntry(this.disk).index)
       this.outside.send(id, { kind: 'leadNow', term: this.term });
-    } else this.#sendAppend(id);
+    else this.#sendAppend(id);
   }
 
   #isQuorumActive(): boolean {
