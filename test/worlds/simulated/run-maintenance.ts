@@ -25,9 +25,10 @@ const idleActionsPerNodeMax = 6;
 export async function runMaintenance(
   seed: string,
   planted: Pick<SimClusterOptions, 'parts'>,
+  scenario?: MaintenanceSchedule,
 ): Promise<SimulationResult> {
   const chance = new SimChance(seed);
-  const schedule = maintenanceScheduleOf(chance.stream('schedule'));
+  const schedule = scenario ?? maintenanceScheduleOf(chance.stream('schedule'));
   const invariants = new SafetyInvariants();
   const maintenance = new MaintenanceInvariants(schedule, invariants);
   const agentFaults = new AgentFaultInjector(schedule, chance.stream('danger'), () => invariants.observe());

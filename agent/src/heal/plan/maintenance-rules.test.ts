@@ -213,6 +213,23 @@ describe('when the database is near its quota', () => {
     },
   );
 
+  test.each([
+    ['is smaller', small.fileBytes, '5000', true],
+    ['is as large', full.fileBytes, '5000', false],
+    ['is smaller, but has other data', small.fileBytes, '10', false],
+  ])(
+    "on etcd 3.3, another member's file that %s decides whether a defragmentation is repeated",
+    (_, fileBytes, revision, isRepeated) => {
+      const situation = {
+        sizes: { ...full, usedBytes: undefined },
+        others: { fileBytes, revision, usedBytes: undefined },
+        alarms: [noSpace],
+        facts: { lastDefrag: { ...defragged, agoMs: 40_000, afterBytes: full.fileBytes, setbacks: 1 } },
+      };
+      expect(outcome(situation) === 'defragment').toBe(isRepeated);
+    },
+  );
+
   test.each<[string, Situation, string | undefined]>([
     ['every member has space', {}, 'disarm'],
     ['a member is still full', { others: full }, undefined],

@@ -125,8 +125,17 @@ export function memberDefragNeed(scope: MaintenanceScope): DefragNeed | undefine
   const mayHaveShrunk =
     last.agoMs >= blindRetryMs ||
     last.revision !== own.revision ||
-    (lastCompaction !== undefined && lastCompaction.agoMs < last.agoMs);
+    (lastCompaction !== undefined && lastCompaction.agoMs < last.agoMs) ||
+    hasSmallerCopy(scope);
   return need === 'noSpace' && mayHaveShrunk ? need : undefined;
+}
+
+/** etcd 3.3 reports no in-use size, so only another member's file reveals a compaction by another agent. */
+function hasSmallerCopy({ own, facts }: MaintenanceScope): boolean {
+  return facts.members.some(
+    ({ revision, fileBytes }) =>
+      revision === own.revision && own.fileBytes - fileBytes >= significantChangeBytes(facts),
+  );
 }
 
 /** Judges by size alone. If the in-use size is unknown or unreliable, a file near the quota is reason enough. */
