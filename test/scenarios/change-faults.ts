@@ -47,6 +47,15 @@ export const changeScenarios: readonly FaultScenario[] = [
     ends: { kind: 'healed', withinMs: 240_000 },
   },
   {
+    name: 'a move finishes although the member loses its configuration files as it starts',
+    nodes: 3,
+    faults: [
+      { atMs: 0, fault: { kind: 'moveNode', on: 'follower' } },
+      { atMs: 900, fault: { kind: 'loseConf', on: 'follower' } },
+    ],
+    ends: { kind: 'healed', withinMs: 240_000 },
+  },
+  {
     name: 'an interrupted move is resumed while the quorum is lost',
     nodes: 3,
     faults: [

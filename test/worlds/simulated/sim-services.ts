@@ -386,8 +386,9 @@ export class SimService {
     this.#starts.push(clock.nowMs);
     const ts = new Date(this.#wallMs()).toISOString();
     this.#write(`{"level":"info","ts":"${ts}","msg":"Running: ","args":["${unit.binary}"]}`);
-    if (this.#inShell?.running) {
-      this.#write(portInUseLogLine);
+    const missing = unit.trustFiles?.find((path) => disk.entry(path) === undefined);
+    if (missing !== undefined || this.#inShell?.running) {
+      this.#write(missing === undefined ? portInUseLogLine : missingFileLogLine(missing));
       this.#retry({ kind: 'exited', code: 1 });
       return;
     }
@@ -549,6 +550,10 @@ function exitedByItself(cause: ExitCause): boolean {
     (cause.kind === 'exited' && cause.code === 0) ||
     (cause.kind === 'signalled' && cause.signal === 'SIGTERM')
   );
+}
+
+function missingFileLogLine(path: string): string {
+  return `{"level":"fatal","msg":"discovery failed","error":"open ${path}: no such file or directory"}`;
 }
 
 function readConf(disk: SimDisk, path: string) {
