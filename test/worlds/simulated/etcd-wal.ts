@@ -20,19 +20,29 @@ export interface WrittenWal {
   readonly state: string;
 }
 
-/** By its frames, each segment with its trailing zeros. The agents read a segment far more often than it grows. */
-const paddedSegments = new WeakMap<Uint8Array, Uint8Array>();
+/**
+ * How many bytes are in use in each buffer that `appendFrames` has allocated. The rest is zeros. Copies of a disk share a buffer,
+ * so only the frames that end at this offset may use the rest.
+ */
+const usedBytes = new WeakMap<ArrayBufferLike, number>();
 
 /** Returns the newest segment, followed by zeros as in a preallocated file. The caller must not change it. */
 export function encodeWal(disk: EtcdDisk): Uint8Array {
   const { frames } = flushWal(disk);
-  return paddedSegments.get(frames) ?? Buffer.concat([frames, preallocatedZeros]);
+  return usedBytes.get(frames.buffer) === frames.length
+    ? Buffer.from(frames.buffer, 0, frames.length + preallocatedZeros.length)
+    : Buffer.concat([frames, preallocatedZeros]);
 }
 
-function joinFrames(frames: readonly Uint8Array[]): Uint8Array {
-  const padded = Buffer.concat([...frames, preallocatedZeros]);
-  const joined = padded.subarray(0, -preallocatedZeros.length);
-  paddedSegments.set(joined, padded);
+/** Appends in place if possible, because copying the segment for every entry dominates a long run. */
+function appendFrames(frames: Uint8Array, added: Uint8Array): Uint8Array {
+  const length = frames.length + added.length;
+  const needed = length + preallocatedZeros.length;
+  const fits = usedBytes.get(frames.buffer) === frames.length && needed <= frames.buffer.byteLength;
+  const joined = Buffer.from(fits ? frames.buffer : new ArrayBuffer(2 * needed), 0, length);
+  if (!fits) joined.set(frames);
+  joined.set(added, frames.length);
+  usedBytes.set(joined.buffer, length);
   return joined;
 }
 
@@ -86,7 +96,7 @@ function flushWal(disk: EtcdDisk): WrittenWal {
     const candidate = BigInt(vote === undefined ? 0 : `0x${vote}`);
     added.add(walRecordType.state, encodeProtobuf([1, term], [2, candidate], [3, commit]));
   }
-  const frames = joinFrames([written.frames, ...added.frames]);
+  const frames = appendFrames(written.frames, Buffer.concat(added.frames));
   disk.written = { ...written, frames, crc: added.crc, log: [...log], state };
   return disk.written;
 }
