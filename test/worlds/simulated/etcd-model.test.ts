@@ -364,6 +364,25 @@ describe('etcd failure modes in the model', () => {
     ).toBeGreaterThan(0);
   });
 
+  it('a write counts as lost if a rolled-back member replaces it in the same term', async () => {
+    const cluster = await ModelCluster.started('same term', '3.5.30');
+    const [reverted, lagging] = cluster.followers() as [ModelMember, ModelMember];
+    const other = cluster.leader();
+    const before = cloneDisk(reverted.disk!);
+    lagging.kill();
+    await cluster.call(other.admin.moveLeader(before.memberId));
+    await cluster.call(reverted.admin.put('a', 'acknowledged'));
+    const { term } = reverted.disk!.hardState;
+    other.kill();
+    reverted.kill();
+    Object.assign(reverted.disk!, before);
+    reverted.start();
+    lagging.start();
+    await cluster.untilReady([reverted, lagging]);
+    expect(reverted.disk!.hardState.term).toBe(term);
+    expect(cluster.lost).toMatchObject([{ term, command: { kind: 'put', value: 'acknowledged' } }]);
+  });
+
   it('a member that is only killed and restarted loses no write', async () => {
     expect(await lostWrites('kill', (member) => member.kill())).toBe(0);
   });

@@ -166,7 +166,9 @@ export class EtcdWorld {
     const before = log[entry.index];
     log[entry.index] = entry;
     if (before === undefined) this.observer?.committed?.(entry, undefined, clusterId);
-    else if (before.term !== entry.term) this.observer?.committed?.(entry, before, clusterId);
+    // Members that were rolled back can elect a second leader for the same term.
+    else if (before.term !== entry.term || before.request !== entry.request)
+      this.observer?.committed?.(entry, before, clusterId);
   }
 
   #remember(disk: EtcdDisk): void {
