@@ -67,6 +67,17 @@ export const changeScenarios: readonly FaultScenario[] = [
     ends: { kind: 'healed', withinMs: 240_000 },
   },
   {
+    name: 'new settings are applied although the first restart brings back the quorum during the second',
+    nodes: 3,
+    faults: [
+      { atMs: 0, fault: { kind: 'changeSettings' } },
+      { atMs: 10, fault: { kind: 'killCoordinator', forMs: 3_000 } },
+      { atMs: 10, fault: { kind: 'stopByHand', on: 'secondFollower' } },
+      { atMs: 10, fault: { kind: 'hang', on: 'leader' } },
+    ],
+    ends: { kind: 'healed', withinMs: 240_000 },
+  },
+  {
     name: 'a node is added and a new host later replaces the leader, and the cluster is healthy afterwards',
     nodes: 3,
     faults: [

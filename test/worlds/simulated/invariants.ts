@@ -32,6 +32,8 @@ interface ClusterTruth {
   readonly members: Map<MemberId, MemberTruth>;
   /** When it last had a quorum. */
   quorumMs: number;
+  /** When it last had none. */
+  noQuorumMs?: number;
   lastCommitted?: LogEntry;
 }
 
@@ -180,6 +182,7 @@ export class SafetyInvariants {
       for (const voter of voters)
         if (this.#isHealthy(voter, voters)) this.#lastHealthyMs.set(voter.id, cluster.clock.nowMs);
       if (this.#hasQuorum(truth)) truth.quorumMs = cluster.clock.nowMs;
+      else truth.noQuorumMs = cluster.clock.nowMs;
     }
     this.#operations!.observe();
     for (const one of cluster.nodes)
@@ -396,6 +399,11 @@ export class SafetyInvariants {
     });
   }
 
+  #recentlyLackedQuorum(truth: ClusterTruth): boolean {
+    const { noQuorumMs = Number.NEGATIVE_INFINITY } = truth;
+    return !this.#hasQuorum(truth) || this.#cluster!.clock.nowMs - noQuorumMs <= staleMsMax;
+  }
+
   #mayLose(node: string, id: MemberId, verb: string): void {
     const truth = this.#truthOf(id);
     if (truth?.members.get(id)?.role !== 'voter') return;
@@ -426,7 +434,7 @@ export class SafetyInvariants {
     // New settings may be what restores the quorum, so an operator can restart a member that does not serve.
     const truth = memberId === undefined ? undefined : this.#truthOf(memberId);
     const isRescued =
-      cluster.host(node).isRepairingOnRequest && truth !== undefined && !this.#hasQuorum(truth);
+      cluster.host(node).isRepairingOnRequest && truth !== undefined && this.#recentlyLackedQuorum(truth);
     if (
       isLive &&
       !isRecalled &&
