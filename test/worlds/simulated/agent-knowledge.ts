@@ -99,10 +99,12 @@ export class AgentKnowledge {
     const { cluster } = this;
     for (const node of cluster.nodes) this.#forgetWithItsDisk(node);
     for (const node of cluster.nodes) this.#noteProof(node);
-    for (const { node, memberId, disk, ready, defragmenting } of cluster.etcd.running()) {
+    for (const { node, memberId, disk, ready, defragmenting, learners } of cluster.etcd.running()) {
       // An agent records a position only after a successful read.
       const serves = ready && !defragmenting && !cluster.host(node).service.hanging;
       if (memberId === undefined || disk === undefined || !serves) continue;
+      // Later versions than 3.3 report a commit index, which replaces the read.
+      if (!learners && cluster.options.slowDisks?.readsTimeOut(node)) continue;
       const { index } = disk.applied;
       for (const peer of this.#responding(node)) {
         const key = `${peer} ${memberId}`;

@@ -7,6 +7,7 @@ import type { SimChance } from './chance.js';
 import type { SimCluster } from './sim-cluster.js';
 
 const fastSyncMs = 2;
+const readTimeoutMs = 2_000;
 /** The share of status requests that wait for a database commit. */
 const blockedShare = 0.4;
 
@@ -37,10 +38,17 @@ export class SimSlowDisks {
 
   /** A request that needs raft waits for one or two syncs of the member or of the leader. */
   responseDelayMs(node: string, isStatus: boolean): number {
-    const isSlow = (name: string | undefined) => name !== undefined && this.#slowSinceMs.has(name);
-    if (isStatus) return isSlow(node) && this.chance.happens(blockedShare) ? this.syncMs : 0;
-    const waits = isSlow(node) || isSlow(this.cluster?.etcd.leadingNode());
-    return waits ? this.syncMs * this.chance.between(1, 2) : 0;
+    if (isStatus) return this.#slowSinceMs.has(node) && this.chance.happens(blockedShare) ? this.syncMs : 0;
+    return this.#waitsForSlowDisk(node) ? this.syncMs * this.chance.between(1, 2) : 0;
+  }
+
+  /** Whether an agent's linearizable reads through this member time out. */
+  readsTimeOut(node: string): boolean {
+    return this.syncMs >= readTimeoutMs && this.#waitsForSlowDisk(node);
+  }
+
+  #waitsForSlowDisk(node: string): boolean {
+    return this.#slowSinceMs.has(node) || this.#slowSinceMs.has(this.cluster?.etcd.leadingNode() ?? node);
   }
 
   vitals(node: string): LatencyMetrics | undefined {
