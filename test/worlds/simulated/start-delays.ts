@@ -12,6 +12,8 @@ const decisionMsMax = 6_000;
 const peerWaitMs = 60_000;
 /** How long after etcd has exited the other agents know of it. */
 const noticedMs = { shutdown: 3_000, powerCut: 12_000 };
+/** While another host is down, a poll is usually waiting for it, and must end before the next one can start. */
+const runningPollMs = 2_000;
 /** How long a witness must have served, with the same members. */
 const servedMsMin = 3_000;
 /** Less than five minutes by the time between two polls. */
@@ -57,7 +59,9 @@ export class StartDelays {
     for (const { witnesses } of this.#absences.values()) witnesses.delete(node);
     // The others have no link to a host that has only just returned, so they notice its shutdown no sooner than a power cut.
     const upMs = this.cluster.clock.nowMs - (this.#returnedMs.get(node) ?? 0);
-    const delayMs = isClean && upMs > noticedMs.powerCut ? noticedMs.shutdown : noticedMs.powerCut;
+    const isAnotherDown = this.cluster.nodes.some((other) => other !== node && !this.#agentRuns(other));
+    const shutdownMs = noticedMs.shutdown + (isAnotherDown ? runningPollMs : 0);
+    const delayMs = isClean && upMs > noticedMs.powerCut ? shutdownMs : noticedMs.powerCut;
     this.#absences.set(node, { noticedMs: delayMs, witnesses: new Map() });
     if (!isClean) this.#interruptComparisons();
   }
