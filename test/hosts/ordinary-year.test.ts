@@ -32,6 +32,8 @@ import { WebhookReceiver } from './lab/webhook.js';
  * still pending at the faster operator's last step, but has failed before the slower one's.
  */
 const typingMs = [5_000, 2_500];
+/** etcd refuses a membership change until the members have been connected for this long. */
+const connectedMs = 5_000;
 /** Shortens the wait for a dead host's alert, but leaves a removed host time to retire before it reports a lost quorum. */
 const webhookDelay = '30s';
 const quietMs = 6 * 60_000;
@@ -239,6 +241,7 @@ async function repairManually(world: HostsWorld, host: LabHost, stepMs: number):
   const tls = '--cacert=/etc/etcd/etcd-root-ca.pem --cert=/etc/etcd/etcd.pem --key=/etc/etcd/etcd-key.pem';
   const etcdctl = `etcdctl ${tls} --endpoints=${endpoints.join()}`;
 
+  await sleep(connectedMs);
   await type(`${etcdctl} member remove ${await memberId()}`);
   await type(
     "sed -i 's/^ETCD_INITIAL_CLUSTER_STATE=.*/ETCD_INITIAL_CLUSTER_STATE=existing/' /etc/etcd/etcd.conf",
