@@ -6,7 +6,9 @@ packages:
 
 # Nothing may download or compile at install time; protobufjs only prints a notice in its script, esbuild only
 # makes its command start faster.
-ignoredBuiltDependencies: [esbuild, protobufjs]
+allowBuilds:
+  esbuild: false
+  protobufjs: false
 
 # Commands in node_modules/.bin are links: pnpm's scripts there start five programs before the one that was asked for.
 preferSymlinkedExecutables: true
@@ -14,7 +16,7 @@ preferSymlinkedExecutables: true
 # Minimum versions, also for indirect dependencies. They exclude releases with known vulnerabilities.
 overrides:
   "@grpc/grpc-js": ^1.14.4
-  node-forge: ^1.7.0
+  node-forge: ^2.0.0
   protobufjs: ^7.5.5
   systeminformation: ^6.8.3
   ws: ^8.23.4

@@ -25,7 +25,7 @@ const sharedWorkers = { isolate: false, execArgv: ['--require', 'tls'] };
 /** Node.js loads the compiled workspaces directly. Transforming them would cost every job several seconds of CPU time. */
 const compiledWorkspaces = {
   server: { deps: { external: [/\/dist\/.*\.js$/] } },
-  experimental: { fsModuleCache: true },
+  fsModuleCache: true,
 };
 
 /** Stops the processes that a file has left running. */

@@ -20,7 +20,7 @@ jobs:
     timeout-minutes: 20
     # Some unit tests mount file systems, and a skipped test fails in CI.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init --privileged
     steps:
       - uses: actions/checkout@v7
@@ -33,20 +33,18 @@ jobs:
     name: dependency audit
     runs-on: ubuntu-24.04
     timeout-minutes: 10
-    container: node:24-bookworm
+    container: node:26-bookworm
     steps:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      # pnpm 10 uses an audit endpoint that npm has retired, and pnpm 11 would switch to the pinned version.
-      - run: npm pkg delete packageManager
-      - run: npx --yes pnpm@11 audit --prod --audit-level moderate
+      - run: npx --yes "$(node -p 'require("./package.json").packageManager')" audit --prod --audit-level moderate
 
   download:
     name: download etcd from GitHub
     runs-on: ubuntu-24.04
     timeout-minutes: 15
-    container: node:20-bookworm
+    container: node:26-bookworm
     steps:
       - uses: actions/checkout@v7
         with:
@@ -65,7 +63,7 @@ jobs:
     # Host tests boot systemd containers, which requires root on Debian 12. A volume keeps their overlay mounts off the
     # container's own overlay file system.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init --privileged --cgroupns=host
       volumes:
         - /tmp
@@ -78,7 +76,7 @@ jobs:
       - run: git config --system --add safe.directory '*'
       - uses: actions/setup-go@v7
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache-dependency-path: test/consistency/go.sum
       - uses: mamba-org/setup-micromamba@v3
         with:
@@ -105,7 +103,7 @@ jobs:
     needs: shard
     runs-on: ubuntu-24.04
     timeout-minutes: 10
-    container: node:20-bookworm
+    container: node:26-bookworm
     steps:
       - uses: actions/checkout@v7
         with:
@@ -187,7 +185,7 @@ jobs:
     needs: [test, audit, download, commands, simulate]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
-    container: node:20-bookworm
+    container: node:26-bookworm
     steps:
       - uses: actions/checkout@v7
         with:

@@ -19,7 +19,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 150
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v7

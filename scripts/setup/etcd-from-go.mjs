@@ -12,7 +12,7 @@ import { step, warn } from './progress.mjs';
 export const testedReleases = { 'go-3.5': '3.5.37', 'go-3.6': '3.6.18', 'go-3.7': '3.7.5' };
 
 /** What the newest of them asks for. */
-const goMin = { major: 1, minor: 26 };
+const goMin = { major: 1, minor: 27 };
 
 /** The module of each program. */
 const modules = {

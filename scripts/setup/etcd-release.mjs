@@ -18,7 +18,7 @@ const next =
 /** @type {{ archive: string, snapshots: string, packages: Record<string, Record<string, ArchivedPackage[]>> }} */
 const archived = JSON.parse(readFileSync(new URL('archived-etcd.json', import.meta.url), 'utf8'));
 
-/** The options that precede the output file. Unlike fetch in Node.js 20, these programs use https_proxy. */
+/** The options that precede the output file. Unlike fetch by default, these programs use https_proxy. */
 const downloaders = {
   curl: ['-fsSL', '--connect-timeout', '30', '--speed-time', '60', '--output'],
   wget: ['--no-verbose', '--tries=1', '--timeout=60', '--output-document'],

@@ -64,7 +64,7 @@ const causes = [
   [
     /ERR_PNPM_OUTDATED_LOCKFILE/,
     'pnpm-lock.yaml does not match a package.json file',
-    'update and commit the lockfile: node .cache/pnpm/node_modules/pnpm/bin/pnpm.cjs install',
+    'update and commit the lockfile: node .cache/pnpm/node_modules/pnpm/bin/pnpm.mjs install',
   ],
   [
     /E404|404 +Not Found/,

@@ -1,13 +1,13 @@
-// The oldest Node these packages run on, the same as "engines" in package.json.
+// The oldest Node that a checkout runs on, the same as "engines" in package.json.
 import { Failure } from './failure.mjs';
 
-/** @throws {Failure} when this Node is older than 20.19 */
+/** @throws {Failure} when this Node is older than 26.15 */
 export function checkNode(version = process.versions.node) {
   const [major, minor] = version.split('.').map(Number);
-  if (major > 20 || (major === 20 && minor >= 19)) return;
+  if (major > 26 || (major === 26 && minor >= 15)) return;
   throw new Failure({
-    what: `Node ${version} is too old: this project needs Node 20.19 or newer`,
+    what: `Node ${version} is too old: this project needs Node 26.15 or newer`,
     where: process.execPath,
-    next: 'install a maintained Node.js release, then check it with: node --version',
+    next: 'install Node.js 26, then check it with: node --version',
   });
 }

@@ -14,7 +14,7 @@ import { step } from './progress.mjs';
 export async function findPnpm() {
   const version = wantedVersion();
   const home = join(cache, 'pnpm');
-  const entry = join(home, 'node_modules', 'pnpm', 'bin', 'pnpm.cjs');
+  const entry = join(home, 'node_modules', 'pnpm', 'bin', 'pnpm.mjs');
   if (installedVersion(home) === version) return { command: process.execPath, args: [entry] };
   // Asked outside the checkout: inside it a pnpm of another version would fetch the wanted one for itself.
   const onPath = await capture('pnpm', ['--version'], { cwd: '/' }).catch(() => undefined);

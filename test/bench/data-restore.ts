@@ -89,7 +89,7 @@ async function fill(client: KeyClient): Promise<void> {
 }
 
 async function copyKeys(client: KeyClient, revision: string): Promise<void> {
-  for (let from = range.from; ; ) {
+  for (let from = range.from; ;) {
     const { keys } = await client.pageWithValues({ from, end: range.end }, 32 * keysPerTransaction, revision);
     if (keys.length === 0) return;
     for (let at = 0; at < keys.length; at += keysPerTransaction)

@@ -1,17 +1,17 @@
 module etcd-agent/test/consistency
 
-go 1.26.0
+go 1.27.0
 
 require (
-	github.com/anishathalye/porcupine v1.1.0
+	github.com/anishathalye/porcupine v1.3.1
 	go.etcd.io/etcd/api/v3 v3.7.5
 	go.etcd.io/etcd/client/pkg/v3 v3.7.5
 	go.etcd.io/etcd/server/v3 v3.7.5
-	go.etcd.io/etcd/tests/v3 v3.7.4
+	go.etcd.io/etcd/tests/v3 v3.7.5
 	go.etcd.io/raft/v3 v3.7.0
-	go.uber.org/zap v1.27.1
-	golang.org/x/time v0.15.0
-	google.golang.org/protobuf v1.36.11
+	go.uber.org/zap v1.28.0
+	golang.org/x/time v0.16.0
+	google.golang.org/protobuf v1.36.12
 )
 
 require (

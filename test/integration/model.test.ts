@@ -107,7 +107,7 @@ async function randomSteps(
     return result;
   };
   await runner.bootstrap(first);
-  for (let waits = 0; shown.length < count; ) {
+  for (let waits = 0; shown.length < count;) {
     // Favor the longest-running node, which is the most likely to be a member. A step never targets the node that
     // receives the request, so one always remains for the next step.
     const queried = [...running];

@@ -12,8 +12,7 @@ const usage = `Usage: npm run test:mutation -- FILE[:FIRST-LAST]... [TEST_FILE..
 Changes the files, or those lines, in a copy of the checkout, and lists the changes that no unit test detects.
 Without a TEST_FILE, it uses every quick unit test that imports a FILE.`;
 
-/** Stryker 10 requires Node.js 22. */
-const strykerVersion = '9.6.1';
+const strykerVersion = '10.3.0';
 const cacheDir = join(repoRoot, '.cache');
 const strykerDir = join(cacheDir, 'stryker');
 

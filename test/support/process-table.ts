@@ -83,7 +83,7 @@ export async function suspendAndWait(pid: number): Promise<void> {
 /** Kills every process that mentions `dir`, and waits for all to exit. Throws if one survives. */
 export async function killProcessesUsingDir(dir: string): Promise<void> {
   // A process that is writing to a slow disk exits only after the write completes.
-  for (const endMs = performance.now() + 30_000; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + 30_000; performance.now() < endMs;) {
     const left = processesUsingDir(dir);
     if (left.length === 0) return;
     // Kill the agents first, or they would restart etcd.

@@ -9,7 +9,7 @@ import {
   replaceEnvValues,
   requiredConfVariables,
 } from '@etcd-agent/etcd';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseEtcdConf } from '../support/parse-etcd-conf.js';
 import { runbookDifferences } from '../support/runbook-differences.js';
@@ -120,8 +120,8 @@ describe('etcd.conf', () => {
     expect(lines.filter((each) => each.startsWith('ETCD_LOG'))).toEqual(expected);
   });
 
-  it('round-trips any valid settings', () => {
-    fc.assert(
+  it('round-trips any valid settings', async () => {
+    await fc.assert(
       fc.property(anySettings(), fc.constantFrom(...versions), (settings, text) => {
         expect(checkEtcdConfSettings(settings)).toEqual([]);
         const parsed = parseEtcdConf(renderEtcdConf(settings, version(text)));
@@ -131,8 +131,8 @@ describe('etcd.conf', () => {
     );
   });
 
-  it('can be switched from cluster state new to existing without other changes', () => {
-    fc.assert(
+  it('can be switched from cluster state new to existing without other changes', async () => {
+    await fc.assert(
       fc.property(anySettings(), (settings) => {
         const conf = renderEtcdConf({ ...settings, initialClusterState: 'new' }, version('3.4.23'));
         const flipped = replaceEnvValues(conf, { ETCD_INITIAL_CLUSTER_STATE: 'existing' });

@@ -1,5 +1,5 @@
 /** Tests duration parsing and formatting. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ageText, durationText, parseDuration } from './durations.js';
 
@@ -22,8 +22,8 @@ describe('a duration', () => {
     (text) => expect(parseDuration(text)).toBeUndefined(),
   );
 
-  it('round-trips through formatting and parsing', () => {
-    fc.assert(
+  it('round-trips through formatting and parsing', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 999_999_999 }), (ms) => {
         expect(parseDuration(durationText(ms))).toBe(ms);
       }),

@@ -1,6 +1,6 @@
 /** Fixed and random bootstrap scenarios, consisting of agent reports and the cluster record. */
 import type { NodeObservation } from '@etcd-agent/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type {
   BootstrapFacts,
   BootstrapNodeFacts,

@@ -1,5 +1,5 @@
 /** Generates valid topologies and their YAML for the topology, spec and plan property tests. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { stringify } from 'yaml';
 import type { TopologyFile } from '../store/topology/schema/schema.js';
 

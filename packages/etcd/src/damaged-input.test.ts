@@ -1,7 +1,7 @@
 /** The parsers that the log archive relies on either reject damaged input as Malformed or return something true. */
 import { createHash } from 'node:crypto';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { crc32c } from './disk/crc32c.js';
 import { changesData, isCompaction, readRaftRequest } from './disk/raft-request.js';
@@ -39,7 +39,7 @@ function field(number: number, value: Uint8Array): Uint8Array {
 }
 
 describe('a protobuf message', () => {
-  it('never yields part of a field if it is truncated', () => {
+  it('never yields part of a field if it is truncated', async () => {
     const uint64 = fc.bigInt(0n, 2n ** 64n - 1n);
     const property = fc.property(uint64, fc.uint8Array(), fc.nat(24), (number, bytes, length) => {
       const encoded = encodeMessage(number, bytes);
@@ -48,16 +48,16 @@ describe('a protobuf message', () => {
       expect([undefined, 0n, number]).toContain(message?.uint64(1));
       expect([undefined, '', bytes.join()]).toContain(message?.bytes(2).join());
     });
-    fc.assert(property, seeded);
+    await fc.assert(property, seeded);
   });
 
-  it('yields only 64-bit numbers if it is damaged', () => {
+  it('yields only 64-bit numbers if it is damaged', async () => {
     const encoded = encodeMessage('text', encodeMessage(2n ** 64n - 1n, 'inner'), 300n);
     const property = fc.property(fc.oneof(damaged(encoded), fc.uint8Array()), (bytes) => {
       const number = unlessMalformed(() => new ProtobufMessage(bytes).message(2).uint64(1)) ?? 0n;
       expect(number).toBe(BigInt.asUintN(64, number));
     });
-    fc.assert(property, seeded);
+    await fc.assert(property, seeded);
   });
 });
 
@@ -67,20 +67,20 @@ describe('a raft request', () => {
   const txn = encodeMessage(undefined, field(4, encodeMessage(undefined, field(2, range))), field(3, range));
   const entryOf = (data: Uint8Array): RaftEntry => ({ index: 1, term: 1, type: 0, data });
 
-  it('yields only keys that it contains if it is damaged', () => {
+  it('yields only keys that it contains if it is damaged', async () => {
     const property = fc.property(damaged(Buffer.concat([field(6, txn), header])), (data) => {
       unlessMalformed(() => changesData(entryOf(data)) && isCompaction(data));
       for (const write of unlessMalformed(() => readRaftRequest(entryOf(data), 'bothBranches'))?.writes ?? [])
         if ('key' in write) expect(Buffer.from(data).includes(Buffer.from(write.key))).toBe(true);
     });
-    fc.assert(property, seeded);
+    await fc.assert(property, seeded);
   });
 
-  it("cannot stop the archive, whatever the client's part contains", () => {
+  it("cannot stop the archive, whatever the client's part contains", async () => {
     const property = fc.property(fc.integer({ min: 4, max: 11 }), damaged(range), (number, body) => {
       changesData(entryOf(Buffer.concat([field(number, body), header])));
     });
-    fc.assert(property, seeded);
+    await fc.assert(property, seeded);
     const unknownFixed32 = Buffer.of((15 << 3) | 5, 1, 2, 3, 4);
     const deletion = field(5, Buffer.concat([encodeMessage('key'), unknownFixed32]));
     expect(changesData(entryOf(Buffer.concat([deletion, header])))).toBe(true);
@@ -139,7 +139,7 @@ describe('a damaged WAL yields only committed entries', () => {
     expect(await readCommitted(files)).toEqual(committed);
     const wals = fc.oneof(...files.map((file, at) => damaged(file).map((bytes) => files.with(at, bytes))));
     await fc.assert(
-      fc.asyncProperty(wals, async (wal) => void (await readCommitted(wal))),
+      fc.property(wals, async (wal) => void (await readCommitted(wal))),
       seeded,
     );
   });
@@ -158,14 +158,14 @@ describe('a segment', () => {
   const encoded = encodeSegment({ history: 'h', after: 10, last: 15, samples, entries });
   const decode = (bytes: Uint8Array) => unlessMalformed(() => decodeSegment(bytes, 'it', { history: 'h' }));
 
-  it('is rejected after any damage', () => {
-    fc.assert(
+  it('is rejected after any damage', async () => {
+    await fc.assert(
       fc.property(damaged(encoded), (bytes) => encoded.equals(bytes) === (decode(bytes) !== undefined)),
       seeded,
     );
   });
 
-  it('with a damaged body and a matching checksum yields only ascending entries within its range', () => {
+  it('with a damaged body and a matching checksum yields only ascending entries within its range', async () => {
     const compress = (plain: Uint8Array) =>
       brotliCompressSync(plain, { params: { [constants.BROTLI_PARAM_QUALITY]: 1 } });
     const body = encoded.subarray(32);
@@ -176,6 +176,6 @@ describe('a segment', () => {
       const indexes = [segment.after, ...segment.entries.map(({ index }) => index), segment.last + 1];
       expect(indexes).toEqual([...new Set(indexes)].filter(Number.isSafeInteger).sort((a, b) => a - b));
     });
-    fc.assert(property, seeded);
+    await fc.assert(property, seeded);
   });
 });

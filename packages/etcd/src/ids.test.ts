@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { bootstrapMemberId, clusterId, clusterIdOf, memberId, memberIdFromUint64 } from './ids.js';
 
@@ -18,8 +18,8 @@ describe('etcd IDs', () => {
     }
   });
 
-  it('a uint64 and its hex text give the same ID', () => {
-    fc.assert(
+  it('a uint64 and its hex text give the same ID', async () => {
+    await fc.assert(
       fc.property(fc.bigInt({ min: 0n, max: 0xffff_ffff_ffff_ffffn }), (value) => {
         const bytes = Buffer.alloc(8);
         bytes.writeBigUInt64BE(value);

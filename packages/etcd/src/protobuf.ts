@@ -32,7 +32,7 @@ export class ProtobufMessage {
 
   /** Throws {@link MalformedDataError} if the message is invalid. */
   constructor(encoded: Uint8Array) {
-    for (const fields = new ProtobufFieldReader(encoded); fields.next(); ) {
+    for (const fields = new ProtobufFieldReader(encoded); fields.next();) {
       if (fields.isNumber) this.#numbers.set(fields.field, fields.uint64());
       else this.#strings.push([fields.field, fields.bytes()]);
     }

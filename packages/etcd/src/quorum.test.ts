@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { failureTolerance, hasQuorum, quorum } from './quorum.js';
 
@@ -16,8 +16,8 @@ describe('quorum', () => {
     expect([quorum(n), failureTolerance(n)]).toEqual([needed, spare]);
   });
 
-  it('a quorum is the smallest majority, so any two quorums overlap', () => {
-    fc.assert(
+  it('a quorum is the smallest majority, so any two quorums overlap', async () => {
+    await fc.assert(
       fc.property(voters, (n) => {
         expect(2 * quorum(n)).toBeGreaterThan(n);
         expect(2 * (quorum(n) - 1)).toBeLessThanOrEqual(n);
@@ -25,8 +25,8 @@ describe('quorum', () => {
     );
   });
 
-  it('quorum survives the tolerated number of failures, but not one more', () => {
-    fc.assert(
+  it('quorum survives the tolerated number of failures, but not one more', async () => {
+    await fc.assert(
       fc.property(voters, (n) => {
         const largestMinority = Math.ceil(n / 2) - 1;
         expect(failureTolerance(n)).toBe(largestMinority);
@@ -36,8 +36,10 @@ describe('quorum', () => {
     );
   });
 
-  it('2n voters tolerate no more failures than 2n - 1', () => {
-    fc.assert(fc.property(voters, (half) => failureTolerance(2 * half) === failureTolerance(2 * half - 1)));
+  it('2n voters tolerate no more failures than 2n - 1', async () => {
+    await fc.assert(
+      fc.property(voters, (half) => failureTolerance(2 * half) === failureTolerance(2 * half - 1)),
+    );
   });
 
   it.each([0, -1, 1.5, Number.NaN, Number.POSITIVE_INFINITY])('a voter count of %d is rejected', (n) => {

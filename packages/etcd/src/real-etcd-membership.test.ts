@@ -285,7 +285,7 @@ async function withStableLeader(
   members: readonly RealEtcdMember[],
   act: (leader: RealEtcdMember) => Promise<void>,
 ): Promise<void> {
-  for (const end = performance.now() + 60_000; ; ) {
+  for (const end = performance.now() + 60_000; ;) {
     const before = await leaderOf(members);
     try {
       return await act(before.leader);

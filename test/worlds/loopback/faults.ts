@@ -77,7 +77,7 @@ export function shortenWalRecord(dataDir: string): void {
   const path = join(directory, readdirSync(directory).find((name) => name.endsWith('.wal'))!);
   const bytes = readFileSync(path);
   const records: number[] = [];
-  for (let at = 0; bytes.readUInt32LE(at) !== 0; ) {
+  for (let at = 0; bytes.readUInt32LE(at) !== 0;) {
     const length = bytes.readUInt32LE(at);
     if (withoutHighestBit(length) >= recordHeaderBytes) records.push(at);
     const padding = bytes[at + 7]! & 0x80 ? bytes[at + 7]! & 0x07 : 0;

@@ -214,7 +214,7 @@ export class StreamClient {
     const isOverdue = () => performance.now() - renewedAtMs > lease.ttlMs;
     while (this.isOpen && (lease.isRenewed || !lease.isLost)) {
       const stream = this.startStream(['lease', 'keep-alive', lease.id]);
-      for (let renewals = 0; this.streams.has(stream); ) {
+      for (let renewals = 0; this.streams.has(stream);) {
         await sleep(50);
         const count = stream.stdout().split('keepalived').length - 1;
         if (lease.isRenewed) this.renewalGapMs = Math.max(this.renewalGapMs, performance.now() - renewedAtMs);

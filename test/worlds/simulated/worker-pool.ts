@@ -52,8 +52,7 @@ const heapOptions = [
 ];
 
 function startWorker(): Worker {
-  // Uses the Node runtime bundled with the packages if available. It is 20% faster than Node 20 and produces the same
-  // logs.
+  // Uses the Node runtime bundled with the packages if available, as the agents on a host do.
   const execPath = process.env.ETCD_AGENT_TEST_RUNTIME ?? process.execPath;
   const known = execFileSync(execPath, ['--v8-options'], { encoding: 'utf8' });
   const execArgv = heapOptions.filter((option) => known.includes(`  ${option.split('=')[0]} `));

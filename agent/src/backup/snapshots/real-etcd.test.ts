@@ -22,7 +22,7 @@ import {
   processesWithArgument,
   systemClock,
 } from '@etcd-agent/platform';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { AgentHost } from '../../host/agent-host.js';
 import { restoreSnapshot } from './restore-snapshot.js';
@@ -213,10 +213,10 @@ describe(`a snapshot of etcd ${version}`, () => {
     const bytes = fc
       .uint8Array({ minLength: 1, maxLength: 40 })
       .map((each) => Buffer.from(each).toString('base64'));
-    const keys = fc.sample(bytes, { numRuns: 12, seed: 7 });
+    const keys = await fc.sample(bytes, { numRuns: 12, seed: 7 });
     const change = fc.record({ key: fc.nat(11), value: bytes, deleted: fc.boolean(), lease: fc.nat(3) });
     for (const id of [1001, 1002, 1003]) await source.call('lease/grant', { ID: id, TTL: 5_000 + id });
-    for (const { key, value, deleted, lease } of fc.sample(change, { numRuns: 120, seed: 11 })) {
+    for (const { key, value, deleted, lease } of await fc.sample(change, { numRuns: 120, seed: 11 })) {
       if (deleted) await source.call('kv/deleterange', { key: keys[key] });
       else await source.call('kv/put', { key: keys[key], value, lease: lease === 0 ? 0 : 1000 + lease });
     }

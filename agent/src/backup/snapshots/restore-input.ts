@@ -47,7 +47,7 @@ export async function copyFromShare(
   const buffer = Buffer.allocUnsafe(chunkBytes);
   const copy = await PartialFile.begin(to);
   try {
-    for (let offset = 0; ; ) {
+    for (let offset = 0; ;) {
       signal?.throwIfAborted();
       const chunk = await files.readRange(from, offset, chunkBytes, buffer);
       if (chunk.length === 0) break;

@@ -4,7 +4,7 @@
  */
 import type { MemberId } from '@etcd-agent/etcd';
 import { raisedConditions, waitCauses, waitRules } from '@etcd-agent/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ObservedState } from './observed-state.js';
 import { planHeal } from './plan-heal.js';
@@ -284,8 +284,8 @@ const blockedStates: fc.Arbitrary<ObservedState> = fc
 
 /** Sampled states with their planned steps. The seed is fixed so that rare step kinds are always covered. */
 let planned: readonly { readonly state: ObservedState; readonly step: HealStep }[] | undefined;
-function allPlanned() {
-  planned ??= fc.sample(observedStates, { numRuns: 60_000, seed: 20261125 }).flatMap((state) => {
+async function allPlanned() {
+  planned ??= (await fc.sample(observedStates, { numRuns: 60_000, seed: 20261125 })).flatMap((state) => {
     const { decision } = planHeal(state);
     return decision === undefined ? [] : [{ state, step: decision.step }];
   });
@@ -293,11 +293,11 @@ function allPlanned() {
 }
 
 /** Asserts a property for every sampled step of the given kind. */
-function expectForEveryStep(
+async function expectForEveryStep(
   kind: HealStep['kind'],
   blocks: (state: ObservedState, step: HealStep & { id?: MemberId }) => boolean,
-): void {
-  const found = allPlanned().filter(({ step }) => step.kind === kind);
+): Promise<void> {
+  const found = (await allPlanned()).filter(({ step }) => step.kind === kind);
   for (const { state, step } of found) {
     if (blocks(state, step as never)) continue;
     const { journal: repair, data, disk, service, localNode, cluster: list, peers, durations } = state;
@@ -320,20 +320,18 @@ function expectForEveryStep(
 const known = (state: ObservedState) => state.cluster as KnownCluster;
 
 describe('the healing plan for any generated cluster state', () => {
-  it('is deterministic', () => {
-    fc.assert(
+  it('is deterministic', async () => {
+    await fc.assert(
       fc.property(observedStates, (state) => {
         expect(planHeal(state)).toEqual(planHeal(structuredClone(state)));
       }),
     );
   });
 
-  it('gives only declared reasons for waiting, and every declared reason occurs in some state', () => {
-    const state = fc
-      .sample(blockedStates, { numRuns: 15_000, seed: 20261218 })
-      .flatMap((each) =>
-        planHeal(each).waiting.flatMap(({ rule, cause }) => [rule, ...(cause ? [cause] : [])]),
-      );
+  it('gives only declared reasons for waiting, and every declared reason occurs in some state', async () => {
+    const state = (await fc.sample(blockedStates, { numRuns: 15_000, seed: 20261218 })).flatMap((each) =>
+      planHeal(each).waiting.flatMap(({ rule, cause }) => [rule, ...(cause ? [cause] : [])]),
+    );
     // `stopFormer` never waits. The others are reported outside the planner, under the lock or by a rollback.
     const notPlanned = ['stopFormer', 'oldEntryGone', 'turn', 'rolledBack', 'dependentUnits'];
     notPlanned.push('diskStalled', 'hostCloned', 'snapshotDirUnavailable', 'snapshotsLeftBehind');
@@ -365,9 +363,9 @@ describe('the healing plan for any generated cluster state', () => {
     expect([...new Set(state)].sort()).toEqual([...new Set<string>(names)].sort());
   });
 
-  it('has only local, non-destructive steps if the cluster is unreadable', () => {
+  it('has only local, non-destructive steps if the cluster is unreadable', async () => {
     const local = ['checkDisk', 'startEtcd', 'restoreFiles', 'abandonRepair', undefined];
-    fc.assert(
+    await fc.assert(
       fc.property(
         observedStates,
         (state) => state.cluster.kind === 'known' || local.includes(planHeal(state).decision?.step.kind),
@@ -376,8 +374,8 @@ describe('the healing plan for any generated cluster state', () => {
     );
   });
 
-  it('begins no repair while healing is paused, and then starts etcd only if its unit was started on the host', () => {
-    fc.assert(
+  it('begins no repair while healing is paused, and then starts etcd only if its unit was started on the host', async () => {
+    await fc.assert(
       fc.property(observedStates, (state) => {
         if (state.pause === undefined || state.journal !== undefined) return true;
         const kind = planHeal(state).decision?.step.kind;
@@ -395,8 +393,8 @@ describe('the healing plan for any generated cluster state', () => {
 
   it.each(['removeMember', 'takeBack'] as const)(
     'removes a member (step %s) only if quorum is preserved and the local etcd is stopped',
-    (kind) => {
-      expectForEveryStep(
+    async (kind) => {
+      await expectForEveryStep(
         kind,
         (state, { id: gone }) =>
           hasHealthyMajority(state, { down: gone! }) &&
@@ -405,15 +403,15 @@ describe('the healing plan for any generated cluster state', () => {
     },
   );
 
-  it("removes only this node's member during a repair", () => {
-    expectForEveryStep('removeMember', (state, { id: gone }) => {
+  it("removes only this node's member during a repair", async () => {
+    await expectForEveryStep('removeMember', (state, { id: gone }) => {
       const entry = known(state).members.find((each) => each.id === gone);
       return entry?.node === 'etcd2';
     });
   });
 
-  it('adds a member only if the old entry is gone, no other member is joining and quorum exists', () => {
-    expectForEveryStep('addMember', (state, step) => {
+  it('adds a member only if the old entry is gone, no other member is joining and quorum exists', async () => {
+    await expectForEveryStep('addMember', (state, step) => {
       const { members } = known(state);
       const isVoter = step.kind === 'addMember' && step.role === 'voter';
       return (
@@ -423,8 +421,8 @@ describe('the healing plan for any generated cluster state', () => {
     });
   });
 
-  it('quarantines data only if its member entry is gone and etcd is stopped', () => {
-    expectForEveryStep('quarantineData', (state) => {
+  it('quarantines data only if its member entry is gone and etcd is stopped', async () => {
+    await expectForEveryStep('quarantineData', (state) => {
       const gone = !known(state).members.some(({ id: each }) => each === state.journal!.oldId);
       const unexpected = state.journal!.newId !== undefined;
       return (
@@ -435,8 +433,8 @@ describe('the healing plan for any generated cluster state', () => {
     });
   });
 
-  it('starts a joining etcd only without a WAL, and for an unstarted member entry that every peer lists', () => {
-    expectForEveryStep('startJoin', (state, { id: entry }) => {
+  it('starts a joining etcd only without a WAL, and for an unstarted member entry that every peer lists', async () => {
+    await expectForEveryStep('startJoin', (state, { id: entry }) => {
       const { local, members } = known(state);
       return (
         state.data.wal.kind === 'none' &&
@@ -448,8 +446,8 @@ describe('the healing plan for any generated cluster state', () => {
     });
   });
 
-  it('starts etcd only on data that belongs to this cluster and member and has not been rolled back', () => {
-    expectForEveryStep('startEtcd', (state) => {
+  it('starts etcd only on data that belongs to this cluster and member and has not been rolled back', async () => {
+    await expectForEveryStep('startEtcd', (state) => {
       const { wal } = state.data;
       const localMember =
         wal.kind === 'present' && wal.clusterId === clusterId && wal.memberId === state.localNode.memberId;
@@ -464,15 +462,15 @@ describe('the healing plan for any generated cluster state', () => {
     });
   });
 
-  it('promotes a learner only if the enlarged cluster has quorum', () => {
-    expectForEveryStep(
+  it('promotes a learner only if the enlarged cluster has quorum', async () => {
+    await expectForEveryStep(
       'promote',
       (state) => hasHealthyMajority(state, {}) && hasHealthyMajority(state, { added: [true] }),
     );
   });
 
-  it('restarts a running etcd only if the other voters have quorum', () => {
-    expectForEveryStep('restartEtcd', (state) => hasHealthyMajority(state, { down: testMemberId(2) }));
+  it('restarts a running etcd only if the other voters have quorum', async () => {
+    await expectForEveryStep('restartEtcd', (state) => hasHealthyMajority(state, { down: testMemberId(2) }));
   });
 });
 

@@ -1,5 +1,5 @@
 /** Tests that two agents never stop their members at once, under any ordering and delay that the healer allows. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ReportedStopClaim } from '../reported-claim.js';
 import { guardPrecedence, type LocalStopClaim, stopClaimOf } from './guards/precedence.js';
@@ -86,8 +86,8 @@ function simulate(random: () => number): readonly Stop[] {
   return stops;
 }
 
-it('without the cluster lock, agents stop their members one at a time, each using a poll begun after the previous stop', () => {
-  fc.assert(
+it('without the cluster lock, agents stop their members one at a time, each using a poll begun after the previous stop', async () => {
+  await fc.assert(
     fc.property(fc.integer(), (seed) => {
       const stops = simulate(seededRandom(seed));
       expect(stops.length).toBe(nodes.length);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { elfArchitecture } from '@etcd-agent/etcd';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Header, pack } from 'tar-stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { UnpackError, unpackEtcd, unpackLimits } from './unpack.js';
@@ -152,7 +152,7 @@ describe('a malicious or invalid file', () => {
   it('that is truncated or has a corrupt byte is rejected or yields an intact etcd binary', async () => {
     const original = readFileSync(await archive(...release));
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.nat(original.length - 1),
         fc.boolean(),
         fc.integer({ min: 1, max: 255 }),

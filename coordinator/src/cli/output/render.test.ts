@@ -1,5 +1,5 @@
 /** Tests the stdout formats: a single JSON or YAML document, awk-friendly tables and etcdctl-compatible lines. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { parse } from 'yaml';
 import { endpointHealthLine, formatGoDuration } from './members.js';
@@ -47,9 +47,9 @@ describe('a table', () => {
     ).toBe(['NAME    ID  X', 'a       -   long one', 'bbbbbb  1   -'].join('\n'));
   });
 
-  it('has as many columns in every row as in its header, for any cells without spaces', () => {
+  it('has as many columns in every row as in its header, for any cells without spaces', async () => {
     const cell = fc.stringMatching(/^[a-zA-Z0-9:/.,_-]{0,30}$/);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(cell, cell, cell), { maxLength: 8 }), (rows) => {
         const lines = renderTable(['A', 'B', 'C'], rows).split('\n');
         expect(lines).toHaveLength(rows.length + 1);
@@ -78,9 +78,9 @@ describe('etcdctl-compatible output', () => {
     expect(formatGoDuration(ms)).toBe(text);
   });
 
-  it('formats any duration with nanosecond precision', () => {
+  it('formats any duration with nanosecond precision', async () => {
     const units = { ns: 1e-6, µs: 1e-3, ms: 1, s: 1e3, m: 6e4 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 3_000_000_000 }), (nanoseconds) => {
         const text = formatGoDuration(nanoseconds / 1e6);
         expect(text).toMatch(/^(\d+m)?\d+(\.\d+)?(ns|µs|ms|s)$/);

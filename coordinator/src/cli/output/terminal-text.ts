@@ -13,7 +13,7 @@ export function truncateToWidth(text: string, columns: number): string {
 export function wrapToWidth(text: string, columns: number): string[] {
   const indent = columns < 20 ? '' : '  ';
   const lines: string[] = [];
-  for (let rest = text; ; ) {
+  for (let rest = text; ;) {
     const fitting = prefixOf(rest, Math.max(2, columns));
     if (fitting === rest) return [...lines, rest];
     const space = rest.lastIndexOf(' ', fitting.length);

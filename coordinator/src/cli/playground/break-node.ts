@@ -147,7 +147,7 @@ async function flipInWal({ dataDir, name }: NodeAddress): Promise<void> {
 /** Returns the offset of the last byte of the middle record in a WAL segment, or undefined if the segment is empty. */
 export function middleWalRecordOffset(segment: Uint8Array): number | undefined {
   const endOffsets: number[] = [];
-  for (let at = 0; at + frameHeadBytes <= segment.length; ) {
+  for (let at = 0; at + frameHeadBytes <= segment.length;) {
     const head = readFrameHead(segment, at);
     if (head === 'unwritten') break;
     endOffsets.push(at + frameHeadBytes + head.length);

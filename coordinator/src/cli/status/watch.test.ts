@@ -1,5 +1,5 @@
 import { escapeControlCharacters, problemLines } from '@etcd-agent/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import type { LiveCluster, LiveStatusDocument } from '../../cluster/live/document.js';
@@ -46,12 +46,12 @@ const withEscapes = (document: LiveStatusDocument): LiveStatusDocument => {
 };
 
 describe('the live status view in a terminal', () => {
-  test('every frame fills the window exactly', () => {
+  test('every frame fills the window exactly', async () => {
     const sizes = fc.record({
       columns: fc.integer({ min: 1, max: 200 }),
       rows: fc.integer({ min: 1, max: 70 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom<LiveStatusDocument>(...Object.values(liveSamples)),
         sizes,

@@ -90,7 +90,7 @@ async function pull(
   const peer = { name: target.nodeAddress.name, certificateSha256: target.certificateSha256 };
   const grant = (idleMs: number) =>
     runOnAgent(source, () => source.call('snapshot.grant', { sha256, peer, idleMs }));
-  for (let received = -1; ; ) {
+  for (let received = -1; ;) {
     await grant(grantIdleMs);
     const result = await callWithProgress(target, report, 'snapshot.pull', { sha256, bytes, from });
     await grant(0);

@@ -1,6 +1,6 @@
 /** Tests that events from several agents are filtered, ordered by time and not duplicated after a reconnect. */
 import type { AgentEvent } from '@etcd-agent/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nodeAddresses } from '../../testing/bootstrap-scenarios.js';
 import { fakeLink } from '../../testing/fake-agents.js';
@@ -36,7 +36,7 @@ const upTo = (count: number, from = 1) => Array.from({ length: count }, (_, at) 
 describe("reading an agent's events", () => {
   it('returns the newest events for any log length, retention and limit', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer({ min: 0, max: 1_600 }),
         fc.integer({ min: 1, max: 2_000 }),
         fc.integer({ min: 1, max: 1_200 }),

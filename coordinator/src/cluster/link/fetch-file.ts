@@ -63,7 +63,7 @@ export async function* snapshotChunks(link: NodeLink, sha256: string): AsyncGene
   const chunkBytes = first.attachment.length;
   if (chunkBytes === 0) return;
   const pending = [Promise.resolve(first)];
-  for (let offset = chunkBytes; pending.length > 0; ) {
+  for (let offset = chunkBytes; pending.length > 0;) {
     for (; offset < first.bytes && pending.length < readsAhead; offset += chunkBytes) {
       const reading = read(offset);
       // The error is thrown when this chunk's turn comes, unless the caller has stopped by then.
@@ -76,7 +76,7 @@ export async function* snapshotChunks(link: NodeLink, sha256: string): AsyncGene
 
 /** For agents that cannot send binary frames. */
 async function* base64Chunks(link: NodeLink, sha256: string): AsyncGenerator<Uint8Array> {
-  for (let offset = 0, bytes = 1; offset < bytes; ) {
+  for (let offset = 0, bytes = 1; offset < bytes;) {
     const response = await link.call('snapshot.read', { sha256, offset }, chunkMsMax);
     const data = Buffer.from(response.piece.data, 'base64');
     if (data.length === 0) return;

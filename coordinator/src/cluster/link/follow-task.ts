@@ -19,7 +19,7 @@ export function followTaskProgress<T>(link: NodeLink, report: PhaseReporter, cal
 }
 
 async function showProgress(link: NodeLink, report: PhaseReporter, signal: AbortSignal): Promise<never> {
-  for (let shown = ''; ; ) {
+  for (let shown = ''; ;) {
     await system.clock.sleep(pollMs, signal);
     const { task, writtenBytes } = await link.call('snapshot.progress', {}, measureMsMax);
     const text = `${link.nodeAddress.name}: ${task}, ${formatBytes(writtenBytes)} written`;

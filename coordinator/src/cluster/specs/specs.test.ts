@@ -1,6 +1,6 @@
 /** Tests that specs depend only on the topology, record and certificates, and always satisfy the wire schema. */
 import { memberSpecSchema } from '@etcd-agent/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { expectedEtcdIds, nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { topologySchema } from '../../store/topology/schema/schema.js';
@@ -32,8 +32,8 @@ function inputsOf(written: unknown, token = 'c1-0123456789abcdef'): SpecInputs {
 }
 
 describe('the per-node configurations (specs) generated from any valid topology', () => {
-  it('include the maintenance policy only if it is configured, and it is not an etcd setting', () => {
-    fc.assert(
+  it('include the maintenance policy only if it is configured, and it is not an etcd setting', async () => {
+    await fc.assert(
       fc.property(validTopology, (written) => {
         const off = inputsOf(written);
         const on = inputsOf({ ...written, maintenance: {} });
@@ -45,8 +45,8 @@ describe('the per-node configurations (specs) generated from any valid topology'
     );
   });
 
-  it('satisfy the wire schema, with one spec per node and the same member list in each', () => {
-    fc.assert(
+  it('satisfy the wire schema, with one spec per node and the same member list in each', async () => {
+    await fc.assert(
       fc.property(validTopology, fc.integer({ min: 1, max: 1000 }), (written, generation) => {
         const inputs = inputsOf(written);
         const specs = memberSpecs(inputs, generation);
@@ -63,8 +63,8 @@ describe('the per-node configurations (specs) generated from any valid topology'
     );
   });
 
-  it('have a stable digest that changes with the token, a certificate or a setting', () => {
-    fc.assert(
+  it('have a stable digest that changes with the token, a certificate or a setting', async () => {
+    await fc.assert(
       fc.property(validTopology, (written) => {
         const inputs = inputsOf(written);
         const { specsSha256, settingsSha256 } = specDigests(inputs);
@@ -83,8 +83,8 @@ describe('the per-node configurations (specs) generated from any valid topology'
     );
   });
 
-  it('include the healing policy, removed nodes and replaced members, which are not etcd settings', () => {
-    fc.assert(
+  it('include the healing policy, removed nodes and replaced members, which are not etcd settings', async () => {
+    await fc.assert(
       fc.property(validTopology, (written) => {
         const inputs = inputsOf(written);
         const before = specDigests(inputs);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type StagedNode, statusFactsOf, waitOf } from '../../testing/status-facts.js';
 import { diagnose } from './diagnose.js';
@@ -60,7 +60,7 @@ const state = fc.oneof(
 );
 
 /** Checks each diagnosis of three members. A single member cannot serve. */
-function forEveryCluster(check: (diagnosis: ReturnType<typeof diagnosisOf>, up: string[]) => void) {
+async function forEveryCluster(check: (diagnosis: ReturnType<typeof diagnosisOf>, up: string[]) => void) {
   const property = fc.property(
     fc.tuple(state, state, state),
     fc.constantFrom({}, watch, paused),
@@ -73,13 +73,13 @@ function forEveryCluster(check: (diagnosis: ReturnType<typeof diagnosisOf>, up: 
       check(diagnosisOf(Object.fromEntries(staged)), up.length < 2 ? [] : up);
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 3_000 });
+  await fc.assert(property, { seed: 1, numRuns: 3_000 });
 }
 
 const isLossy = (text: string) => /coordinator (recover|restore (?!--resume))/.test(text);
 
-test('a step that loses writes never precedes one that does not, and is never first while a quorum serves', () => {
-  forEveryCluster(({ problems }, up) => {
+test('a step that loses writes never precedes one that does not, and is never first while a quorum serves', async () => {
+  await forEveryCluster(({ problems }, up) => {
     const steps = problems.filter(
       ({ severity, action }) => severity === problems[0]!.severity && action.kind !== 'none',
     );
@@ -89,9 +89,9 @@ test('a step that loses writes never precedes one that does not, and is never fi
   });
 });
 
-test('a step that stops or removes a member says so if, and only if, the quorum needs that member', () => {
+test('a step that stops or removes a member says so if, and only if, the quorum needs that member', async () => {
   let warnings = 0;
-  forEveryCluster(({ problems }, up) => {
+  await forEveryCluster(({ problems }, up) => {
     for (const { action, alternatives, nodes } of problems)
       for (const { text } of [action, ...alternatives]) {
         const isManual = /stop that process|shut down/.test(text);

@@ -87,7 +87,7 @@ async function* receive(
   }
 }
 
-/** Node.js 20 has no function that returns the system's CAs or those in `NODE_EXTRA_CA_CERTS`. */
+/** The CAs of Node.js and of the system, and those that the environment names. */
 async function trustedCas(): Promise<string> {
   const files = [process.env.NODE_EXTRA_CA_CERTS, process.env.SSL_CERT_FILE, ...systemCaFiles];
   const texts = files.flatMap((file) => (file ? [localDisk.files.readText(file).catch(() => '')] : []));

@@ -110,7 +110,7 @@ it('an unsupported version and a mixed cluster are refused without a request', a
 });
 
 const endless: RequestListener = (_, response) => {
-  const write = () => response.destroyed || response.write(Buffer.alloc(2 ** 18), write);
+  const write = (error?: Error | null) => error || response.write(Buffer.alloc(2 ** 18), write);
   write();
 };
 

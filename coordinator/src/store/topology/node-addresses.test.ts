@@ -1,6 +1,6 @@
 /** Tests node address resolution and the IDs derived from the addresses. */
 import { bootstrapMemberId, clusterIdOf } from '@etcd-agent/etcd';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { validTopology } from '../../testing/topologies.js';
 import { expectedEtcdIds, nodeAddressesOf } from './node-addresses.js';
@@ -117,8 +117,8 @@ describe('node address resolution', () => {
     expect(new Set(urls)).toEqual(new Set(['https://[fd00::1]:2380']));
   });
 
-  it("yields https URLs with the node's ports and a unique peer URL, for any topology", () => {
-    fc.assert(
+  it("yields https URLs with the node's ports and a unique peer URL, for any topology", async () => {
+    await fc.assert(
       fc.property(validTopology, (written) => {
         const found = nodeAddresses(written);
         for (const nodeAddress of found) {
@@ -154,8 +154,8 @@ describe('the expected member and cluster IDs', () => {
     expect(clusterId).toBe(clusterIdOf(ids));
   });
 
-  it('do not depend on the order of the nodes', () => {
-    fc.assert(
+  it('do not depend on the order of the nodes', async () => {
+    await fc.assert(
       fc.property(validTopology, (written) => {
         const found = nodeAddresses(written);
         const forward = expectedEtcdIds(found, 'token-1');
@@ -166,8 +166,8 @@ describe('the expected member and cluster IDs', () => {
     );
   });
 
-  it('all change with the token, so data from an earlier bootstrap cannot be mistaken for current', () => {
-    fc.assert(
+  it('all change with the token, so data from an earlier bootstrap cannot be mistaken for current', async () => {
+    await fc.assert(
       fc.property(validTopology, (written) => {
         const found = nodeAddresses(written);
         const one = expectedEtcdIds(found, 'token-1');

@@ -1,6 +1,6 @@
 /** Tests that any valid topology round-trips through YAML, and that any single mistake is reported with its location. */
 import { readStrictYaml } from '@etcd-agent/strict-yaml';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Failure } from '../../base/failure.js';
 import { topologyText, validTopology, type WrittenTopology } from '../../testing/topologies.js';
@@ -118,8 +118,8 @@ const mutations: Readonly<Record<string, Mutation>> = {
 };
 
 describe('any valid topology', () => {
-  it('round-trips through block-style and flow-style YAML', () => {
-    fc.assert(
+  it('round-trips through block-style and flow-style YAML', async () => {
+    await fc.assert(
       fc.property(validTopology, fc.constantFrom('block' as const, 'flow' as const), (written, style) => {
         const { topology } = parse(topologyText(written, style));
         // A duration with several units is normalized to one.
@@ -130,8 +130,8 @@ describe('any valid topology', () => {
     );
   });
 
-  it('round-trips with every default written out', () => {
-    fc.assert(
+  it('round-trips with every default written out', async () => {
+    await fc.assert(
       fc.property(validTopology, (written) => {
         const { pkiSettings: _, ...first } = parse(topologyText(written)).topology;
         const { pkiSettings: __, ...second } = parse(topologyText(first)).topology;
@@ -141,8 +141,8 @@ describe('any valid topology', () => {
     );
   });
 
-  it('has no findings except a warning about the number of voters', () => {
-    fc.assert(
+  it('has no findings except a warning about the number of voters', async () => {
+    await fc.assert(
       fc.property(validTopology, (written) => {
         const findings = checkTopology(topologySchema.parse(written));
         const odd = written.nodes.length % 2 === 1 && written.nodes.length > 1;
@@ -156,8 +156,8 @@ describe('any valid topology', () => {
 });
 
 describe('a single mistake in any valid topology', () => {
-  it.each(Object.entries(mutations))('%s is reported with file and line', (_name, { path, change }) => {
-    fc.assert(
+  it.each(Object.entries(mutations))('%s is reported with file and line', async (_name, { path, change }) => {
+    await fc.assert(
       fc.property(
         validTopology,
         fc.nat(),
@@ -178,8 +178,8 @@ describe('a single mistake in any valid topology', () => {
   });
 });
 
-it('arbitrary text is parsed or rejected without crashing the reader', () => {
-  fc.assert(
+it('arbitrary text is parsed or rejected without crashing the reader', async () => {
+  await fc.assert(
     fc.property(fc.oneof(fc.string(), fc.json(), fc.string({ unit: 'binary' })), (text) => {
       const reading = readStrictYaml(text, topologySchema, 'c.yaml');
       if (reading.kind === 'problems') expect(reading.problems.length).toBeGreaterThan(0);

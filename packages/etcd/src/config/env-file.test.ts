@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseEnvFile, quoteEnvValue, replaceEnvValues } from './env-file.js';
 
@@ -67,8 +67,8 @@ describe('environment files', () => {
     expect(parseEnvFile(text).problems).toEqual([{ line, message: expect.stringMatching(message) }]);
   });
 
-  it('a quoted value either round-trips or is rejected', () => {
-    fc.assert(
+  it('a quoted value either round-trips or is rejected', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (value) => {
         let quoted: string;
         try {
@@ -113,10 +113,10 @@ describe('environment files', () => {
     },
   );
 
-  it('replacing a value among any other statements changes only that variable', () => {
+  it('replacing a value among any other statements changes only that variable', async () => {
     const unchanged = otherStatement.map((text) => ({ before: text, after: text }));
     const statements = fc.array(fc.oneof(unchanged, assignment));
-    fc.assert(
+    await fc.assert(
       fc.property(
         statements,
         assignment,

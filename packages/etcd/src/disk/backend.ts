@@ -112,7 +112,7 @@ async function alarmsIn(file: BoltFile): Promise<Alarm[]> {
   for await (const { key } of entriesOf(file, 'alarm', alarmsMax)) {
     let alarmMember = 0n;
     let type = 0n;
-    for (const fields = new ProtobufFieldReader(key); fields.next(); ) {
+    for (const fields = new ProtobufFieldReader(key); fields.next();) {
       if (fields.field === 1) alarmMember = BigInt(fields.uint64());
       else if (fields.field === 2) type = BigInt(fields.uint64());
     }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { TreeCheck } from '../integrity/tree-check.js';
 import { type BoltContent, type BoltWriterOptions, boltFile } from '../testing/bolt-writer.js';
@@ -31,7 +31,7 @@ const readAtOf =
 describe('a bbolt file', () => {
   it('reads back what was written, for any page size, tree depth and overflow pages', async () => {
     await fc.assert(
-      fc.asyncProperty(content, options, async (written, how) => {
+      fc.property(content, options, async (written, how) => {
         const file = await BoltFile.open(readAtOf(boltFile(written, how)));
         await checkTrees(file);
         expect(await everything(file)).toEqual(asText(written));
@@ -52,7 +52,7 @@ describe('a bbolt file', () => {
   it('with corrupt bytes never causes an endless loop or an error other than BoltError', async () => {
     const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 8 });
     await fc.assert(
-      fc.asyncProperty(content, options, damage, fc.boolean(), async (written, how, flips, cut) => {
+      fc.property(content, options, damage, fc.boolean(), async (written, how, flips, cut) => {
         const bytes = boltFile(written, { ...how, pageBytes: 1024 });
         // Skip the meta pages: their checksums would make the read fail immediately.
         for (const [at, value] of flips) bytes[2048 + (at % (bytes.length - 2048))] = value;

@@ -51,13 +51,13 @@ export function readSnapMembers(bytes: Uint8Array): RaftMembers & { readonly sto
     throw new MalformedDataError('checksum mismatch');
   const roles = new Map<MemberId, RaftRole>();
   const metadata = bytesOf(snapshot, 2);
-  for (const fields = new ProtobufFieldReader(bytesOf(metadata, 1)); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(bytesOf(metadata, 1)); fields.next();) {
     if (!fields.isNumber) throw new MalformedDataError('a member ID is not a number');
     if (fields.field === 1 || fields.field === 2)
       roles.set(memberIdFromUint64(BigInt(fields.uint64())), fields.field === 1 ? 'voter' : 'learner');
   }
   let index = '0';
-  for (const fields = new ProtobufFieldReader(metadata); fields.next(); )
+  for (const fields = new ProtobufFieldReader(metadata); fields.next();)
     if (fields.field === 2) index = String(fields.uint64());
   return { index, roles, store: bytesOf(snapshot, 1) };
 }
@@ -70,7 +70,7 @@ function readConfChange({ index, data }: ConfChangeEntry): ConfChange | undefine
   let type: number | bigint = 0;
   let id: number | bigint = 0;
   let context: Uint8Array = new Uint8Array();
-  for (const fields = new ProtobufFieldReader(bytesOf(data, 4)); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(bytesOf(data, 4)); fields.next();) {
     if (fields.field === 2) type = fields.uint64();
     else if (fields.field === 3) id = fields.uint64();
     else if (fields.field === 4) context = fields.bytes();
@@ -139,7 +139,7 @@ function contextOf(context: Uint8Array): { isPromote: boolean; peerURLs: string[
 function numberAndBytes(message: Uint8Array): [number | bigint, Uint8Array | undefined] {
   let number: number | bigint = 0;
   let bytes: Uint8Array | undefined;
-  for (const fields = new ProtobufFieldReader(message); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(message); fields.next();) {
     if (fields.field === 1) number = fields.uint64();
     else if (fields.field === 2) bytes = fields.bytes();
   }
@@ -147,7 +147,7 @@ function numberAndBytes(message: Uint8Array): [number | bigint, Uint8Array | und
 }
 
 function bytesOf(message: Uint8Array, field: number): Uint8Array {
-  for (const fields = new ProtobufFieldReader(message); fields.next(); )
+  for (const fields = new ProtobufFieldReader(message); fields.next();)
     if (fields.field === field) return fields.bytes();
   throw new MalformedDataError(`field ${field} is missing`);
 }

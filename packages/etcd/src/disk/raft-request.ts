@@ -45,7 +45,7 @@ type Branches = 'likelyBranch' | 'bothBranches';
 /** Whether an entry can change keys, leases, alarms, users or roles. A replay needs exactly these entries. */
 export function changesData({ type, data }: RaftEntry): boolean {
   if (type !== 0 || bytesAt(data, requestFields.header) === undefined) return false;
-  for (const fields = new ProtobufFieldReader(data); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(data); fields.next();) {
     const { field } = fields;
     if (field === requestFields.alarm || field === requestFields.delete)
       return !hasNoEffect(field, fields.bytes());
@@ -109,7 +109,7 @@ export function readRaftRequest(
   const header = type === 0 ? bytesAt(data, requestFields.header) : undefined;
   if (header === undefined) return undefined;
   const writes: RequestedWrite[] = [];
-  for (const fields = new ProtobufFieldReader(data); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(data); fields.next();) {
     if (fields.field === requestFields.leaseGrant) writes.push({ kind: 'leaseGrants' });
     else if (fields.field === requestFields.leaseRevoke) writes.push({ kind: 'leaseRevocations' });
     else addWrites(writes, fields, requestFields, 0, branches);
@@ -151,15 +151,15 @@ function addBranch(
   depth: number,
   branches: Branches,
 ): void {
-  for (const fields = new ProtobufFieldReader(txn); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(txn); fields.next();) {
     if (fields.field !== branch) continue;
-    for (const inner = new ProtobufFieldReader(fields.bytes()); inner.next(); )
+    for (const inner = new ProtobufFieldReader(fields.bytes()); inner.next();)
       addWrites(writes, inner, operation, depth, branches);
   }
 }
 
 function bytesAt(message: Uint8Array, field: number): Uint8Array | undefined {
-  for (const fields = new ProtobufFieldReader(message); fields.next(); )
+  for (const fields = new ProtobufFieldReader(message); fields.next();)
     if (fields.field === field) return fields.bytes();
   return undefined;
 }

@@ -101,7 +101,7 @@ describe.each(installedEtcdVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6
  * set up to five seconds after startup.
  */
 async function waitUntilFlushed(path: string, revision: string): Promise<void> {
-  for (const end = performance.now() + 30_000; ; ) {
+  for (const end = performance.now() + 30_000; ;) {
     // A read that races with a write may be inconsistent.
     const found = await readBackend(readAtOf(readFileSync(path))).catch((error: unknown) => String(error));
     if (typeof found === 'object' && found.revision === revision && found.clusterVersion !== undefined)

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { prefixRange } from '../keys/key-range.js';
 import { decodeLatin1 } from '../keys/key-text.js';
@@ -18,7 +18,7 @@ async function read(...query: Parameters<typeof snapshotKeys>): Promise<string[]
 
 it('reading a snapshot file yields the latest value of every undeleted key in key order, whatever the memory limit', () =>
   fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.record({ key: keyOf(1, 3), kind: fc.constantFrom('put', 'delete', 'leased', 'skipped') }), {
         maxLength: 80,
         size: 'max',

@@ -48,7 +48,7 @@ export async function* snapshotKeys(
   const bucket = await file.bucket('key');
   if (bucket === undefined) throw new BoltError('the file is not an etcd database');
   const end = range.end === 'toLast' ? undefined : decodeLatin1(range.end);
-  for (let from = decodeLatin1(range.from); ; ) {
+  for (let from = decodeLatin1(range.from); ;) {
     const index = new KeyIndex(end, indexBytesMax);
     await file.forEach(bucket, recordIndexer(index, from, range));
     yield* mergeRuns(readAt, index);
@@ -129,7 +129,7 @@ function decode(message: Uint8Array): StoredKey {
     lease: '0',
   };
   try {
-    for (const fields = new ProtobufFieldReader(message); fields.next(); ) {
+    for (const fields = new ProtobufFieldReader(message); fields.next();) {
       if (fields.field === 1) stored.key = fields.bytes();
       else if (fields.field === 5) stored.value = fields.bytes();
       else if (fields.field === 6) stored.lease = fields.uint64().toString(16);

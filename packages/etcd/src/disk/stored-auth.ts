@@ -20,7 +20,7 @@ export async function readStoredAuth(readAt: ReadAt): Promise<AuthSettings> {
 function rolesIn(user: Uint8Array): string[] {
   const roles: string[] = [];
   try {
-    for (const fields = new ProtobufFieldReader(user); fields.next(); )
+    for (const fields = new ProtobufFieldReader(user); fields.next();)
       if (fields.field === 3) roles.push(Buffer.from(fields.bytes()).toString());
   } catch (error) {
     throw error instanceof MalformedDataError ? new BoltError(error.message) : error;

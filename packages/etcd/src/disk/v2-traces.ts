@@ -44,7 +44,7 @@ export function isV2Request(proposal: Uint8Array): boolean {
   let at = 1;
   while (proposal[at]! >= 0x80) at++;
   if (proposal[at + 1] !== methodField) return false;
-  for (const fields = new ProtobufFieldReader(proposal); fields.next(); )
+  for (const fields = new ProtobufFieldReader(proposal); fields.next();)
     if (fields.field === 3 && !fields.isNumber) return !ownPath.test(Buffer.from(fields.bytes()).toString());
   return true;
 }

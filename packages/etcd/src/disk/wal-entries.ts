@@ -60,7 +60,7 @@ export class WalEntryReader {
    * have a gap if the member received a snapshot. Throws {@link MalformedDataError} if a completed segment is damaged.
    */
   async *read(): AsyncGenerator<readonly RaftEntry[]> {
-    for (let readBytes = chunkBytes; ; ) {
+    for (let readBytes = chunkBytes; ;) {
       const chunk = await this.files.read(this.segment, this.offset, readBytes);
       const committed: RaftEntry[] = [];
       const stop = this.readFrames(chunk, committed);
@@ -83,7 +83,7 @@ export class WalEntryReader {
 
   /** Consumes the complete frames. Returns why it stopped, or the number of bytes that the next frame needs. */
   private readFrames(chunk: Uint8Array, committed: RaftEntry[]): number | 'unwritten' | 'invalid' {
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       if (chunk.length - at < frameHeadBytes) return frameHeadBytes;
       const head = readFrameHead(chunk, at);
       if (head === 'unwritten') return head;
@@ -187,7 +187,7 @@ const noBytes: Uint8Array = new Uint8Array();
 
 export function readEntry(message: Uint8Array): RaftEntry {
   const entry = { type: 0, term: 0, index: 0, data: noBytes };
-  for (const fields = new ProtobufFieldReader(message); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(message); fields.next();) {
     if (fields.field === 1) entry.type = Number(fields.uint64());
     else if (fields.field === 2) entry.term = Number(fields.uint64());
     else if (fields.field === 3) entry.index = Number(fields.uint64());
@@ -200,7 +200,7 @@ export function readEntry(message: Uint8Array): RaftEntry {
 }
 
 function numberAt(message: Uint8Array, field: number): number {
-  for (const fields = new ProtobufFieldReader(message); fields.next(); )
+  for (const fields = new ProtobufFieldReader(message); fields.next();)
     if (fields.field === field) return Number(fields.uint64());
   return 0;
 }

@@ -63,7 +63,7 @@ export function readWalRecord(bytes: Uint8Array): WalRecord {
   let type: number | bigint | undefined;
   let crc: number | bigint | undefined;
   let data: Uint8Array = noBytes;
-  for (const fields = new ProtobufFieldReader(bytes); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(bytes); fields.next();) {
     if (fields.field === 1) type = fields.uint64();
     else if (fields.field === 2) crc = fields.uint64();
     else if (fields.field === 3) data = fields.bytes();

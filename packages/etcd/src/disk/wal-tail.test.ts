@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { crc32c } from './crc32c.js';
 import {
@@ -134,9 +134,9 @@ describe('the WAL position', () => {
     expect(read([sample().done()])).toEqual({ kind: 'position', torn: false, ...expected });
   });
 
-  it('does not depend on the read chunk size', () => {
+  it('does not depend on the read chunk size', async () => {
     const segment = sample().done(512);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: segment.length }), (chunkBytes) => {
         expect(read([segment], chunkBytes)).toEqual(sample().position());
       }),
@@ -185,8 +185,8 @@ describe('an incomplete WAL tail', () => {
   const writer = sample();
   const segment = writer.done();
 
-  it('truncated at any offset is reported as torn, at the last complete record', () => {
-    fc.assert(
+  it('truncated at any offset is reported as torn, at the last complete record', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: writer.ends[1]!.at, max: segment.length }), (cut) => {
         const { at, position } = writer.ends.filter((each) => each.at <= cut).at(-1)!;
         expect(read([segment.subarray(0, cut)])).toEqual({ ...position, torn: cut !== at });
@@ -227,8 +227,8 @@ describe('a damaged WAL', () => {
   const segment = writer.done(2048);
   const written = writer.done().length;
 
-  it('with a flipped bit never yields a position past the damaged record, unless the flip is harmless', () => {
-    fc.assert(
+  it('with a flipped bit never yields a position past the damaged record, unless the flip is harmless', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: written * 8 - 1 }), (bit) => {
         const flipped = Buffer.from(segment);
         flipped[bit >> 3]! ^= 1 << (bit & 7);
@@ -297,8 +297,8 @@ describe('a damaged WAL', () => {
     expect(tail).toMatchObject({ kind: 'corrupt', before: { lastIndex: '21' } });
   });
 
-  it('does not make the reader throw, whatever its bytes', () => {
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => void read([bytes, bytes], 7)));
+  it('does not make the reader throw, whatever its bytes', async () => {
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => void read([bytes, bytes], 7)));
   });
 });
 
@@ -322,10 +322,10 @@ describe('raft log positions', () => {
 });
 
 describe('the WAL checksum', () => {
-  it('is CRC-32C and can be computed incrementally', () => {
+  it('is CRC-32C and can be computed incrementally', async () => {
     expect(crc32c(Buffer.from('123456789'), 0)).toBe(0xe3069283);
     expect(crc32c(new Uint8Array(32), 0)).toBe(0x8a9136aa);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), (bytes, cut) => {
         const first = crc32c(bytes.subarray(0, cut), 0);
         expect(crc32c(bytes.subarray(cut), first)).toBe(crc32c(bytes, 0));

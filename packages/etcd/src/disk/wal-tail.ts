@@ -287,7 +287,7 @@ class LogEnd {
 /** Reads fields 1 to 3 of a protobuf message as numbers. Missing and non-numeric fields default to zero. */
 function firstThree(message: Uint8Array): [Uint64, Uint64, Uint64] {
   const numbers: [Uint64, Uint64, Uint64] = [0, 0, 0];
-  for (const fields = new ProtobufFieldReader(message); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(message); fields.next();) {
     if (fields.field <= 3 && fields.isNumber) numbers[fields.field - 1] = fields.uint64();
   }
   return numbers;
@@ -297,7 +297,7 @@ const nothing: Uint8Array = new Uint8Array();
 
 function readEntry(message: Uint8Array) {
   const entry = { kind: 0 as Uint64, term: 0 as Uint64, index: 0 as Uint64, proposal: nothing };
-  for (const fields = new ProtobufFieldReader(message); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(message); fields.next();) {
     if (fields.field === 1) entry.kind = fields.uint64();
     else if (fields.field === 2) entry.term = fields.uint64();
     else if (fields.field === 3) entry.index = fields.uint64();

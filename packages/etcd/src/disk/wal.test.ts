@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isWalSegment, readWalMetadata } from './wal.js';
 
@@ -54,8 +54,8 @@ describe('WAL segment metadata', () => {
     });
   });
 
-  it('is parsed from arbitrary bytes without throwing', () => {
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => void readWalMetadata(bytes)));
+  it('is parsed from arbitrary bytes without throwing', async () => {
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => void readWalMetadata(bytes)));
   });
 
   it('is read only from files with a segment name', () => {

@@ -63,7 +63,7 @@ function readHead(head: Uint8Array): WalMetadata {
 function idsOf(metadata: Uint8Array): WalMetadata {
   let node: number | bigint | undefined;
   let cluster: number | bigint | undefined;
-  for (const fields = new ProtobufFieldReader(metadata); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(metadata); fields.next();) {
     if (fields.field === 1) node = fields.uint64();
     else if (fields.field === 2) cluster = fields.uint64();
   }

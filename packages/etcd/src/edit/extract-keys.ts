@@ -36,7 +36,7 @@ export async function extractKeys(
 }
 
 function keyOf(keyValue: Uint8Array): Uint8Array {
-  for (const fields = new ProtobufFieldReader(keyValue); fields.next(); )
+  for (const fields = new ProtobufFieldReader(keyValue); fields.next();)
     if (fields.field === 1) return fields.bytes();
   return new Uint8Array();
 }

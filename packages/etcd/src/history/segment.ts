@@ -83,7 +83,7 @@ function parse(body: Uint8Array): LogSegment | undefined {
   try {
     const plain = brotliDecompressSync(body, { chunkSize, maxOutputLength: segmentBytesMax });
     const entries: LogEntry[] = [];
-    for (let at = 0; at < plain.length; ) {
+    for (let at = 0; at < plain.length;) {
       const end = at + headBytes + plain.readUInt32BE(at + 6);
       if (end > plain.length) return undefined;
       entries.push({ index: plain.readUIntBE(at, 6), data: plain.subarray(at + headBytes, end) });
@@ -105,7 +105,7 @@ export async function* readSegmentFile(
   name: string,
   history: string,
 ): AsyncGenerator<LogSegment> {
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const head = Buffer.from(await readAt(offset, 4));
     const bytes = head.length < 4 ? 0 : Math.min(head.readUInt32BE(), segmentBytesMax);
     if (bytes === 0) return;

@@ -79,7 +79,7 @@ export async function scanStoredRecords(
   take: (change: StoredChange) => void,
   selects?: KeyFilter,
 ): Promise<void> {
-  for (let after: Uint8Array = new Uint8Array(); ; ) {
+  for (let after: Uint8Array = new Uint8Array(); ;) {
     const { changes, end } = await readIsolated(readAt, after, 1, selects);
     for (const change of changes) if (change.revision <= until) take(change);
     if (end === undefined || end.revision > until) return;
@@ -93,7 +93,7 @@ export async function scanRecordsBackward(
   take: (change: StoredChange, isCompacted: boolean) => boolean,
   until = Number.MAX_SAFE_INTEGER,
 ): Promise<void> {
-  for (let before = positionAfter(until); ; ) {
+  for (let before = positionAfter(until); ;) {
     const { compacted, changes, end } = await readIsolated(readAt, before, -1);
     for (const change of changes) if (!take(change, change.revision <= compacted)) return;
     if (end === undefined) return;
@@ -115,7 +115,7 @@ function decodeChange(record: BoltEntry, selects: KeyFilter | undefined): Stored
   let createRevision = 0;
   let operation: StoredChange['operation'] = 'update';
   let hasLease = false;
-  for (const fields = new ProtobufFieldReader(record.value); fields.next(); ) {
+  for (const fields = new ProtobufFieldReader(record.value); fields.next();) {
     if (fields.field === 1) {
       key = fields.bytes();
       if (selects?.(key) === false) return undefined;

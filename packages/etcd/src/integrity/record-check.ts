@@ -95,7 +95,7 @@ function decodeRecord(
 ): { readonly created: number; readonly modified: number } | undefined {
   try {
     const record = { created: 0, modified: 0 };
-    for (const fields = new ProtobufFieldReader(value); fields.next(); ) {
+    for (const fields = new ProtobufFieldReader(value); fields.next();) {
       if (fields.field === 2) record.created = Number(fields.uint64());
       else if (fields.field === 3) record.modified = Number(fields.uint64());
     }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { applicationKeyRanges, isInRange, type KeyRange, keyAfter, prefixRange } from './key-range.js';
 
@@ -26,8 +26,8 @@ it.each<[string, Uint8Array, KeyRange]>([
   expect(range.end === 'toLast' ? range.end : [...range.end]).toEqual(end === 'toLast' ? end : [...end]);
 });
 
-it('a key is in a prefix range if and only if it starts with the prefix', () => {
-  fc.assert(
+it('a key is in a prefix range if and only if it starts with the prefix', async () => {
+  await fc.assert(
     fc.property(boundaryKey, key, boundaryKey, (prefix, any, tail) => {
       const below = Buffer.concat([prefix, tail]);
       for (const each of [any, below])
@@ -36,15 +36,15 @@ it('a key is in a prefix range if and only if it starts with the prefix', () => 
   );
 });
 
-it('no key sorts between a key and its successor', () => {
-  fc.assert(
+it('no key sorts between a key and its successor', async () => {
+  await fc.assert(
     fc.property(key, key, (one, other) => {
       expect(Buffer.compare(other, one) > 0).toBe(Buffer.compare(other, keyAfter(one)) >= 0);
     }),
   );
 });
 
-it('application key ranges cover each requested key once and exclude /etcd-agent/', () => {
+it('application key ranges cover each requested key once and exclude /etcd-agent/', async () => {
   const own = Buffer.from('/etcd-agent/');
   const near = fc.constantFrom(
     '',
@@ -61,7 +61,7 @@ it('application key ranges cover each requested key once and exclude /etcd-agent
     near.map((text) => Buffer.from(text)),
     boundaryKey,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(some, { maxLength: 4 }), fc.oneof(some, key), (prefixes, candidate) => {
       fc.pre(candidate.length > 0);
       const ranges = prefixes.map(prefixRange);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeMessage } from '../protobuf.js';
 import { storedObject } from '../testing/kubernetes-objects.js';
@@ -17,7 +17,7 @@ test("an object was marked one grace period before its deletionTimestamp, and an
   ).toBeUndefined();
 });
 
-test('a damaged value never throws, and a truncated one is opaque', () => {
+test('a damaged value never throws, and a truncated one is opaque', async () => {
   const property = fc.property(
     fc.constantFrom(pod, storedObject('Service/a')),
     fc.nat(),
@@ -28,7 +28,7 @@ test('a damaged value never throws, and a truncated one is opaque', () => {
       expect(readObjectContent(value.subarray(0, at))).toBeUndefined();
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 1_000 });
+  await fc.assert(property, { seed: 1, numRuns: 1_000 });
 });
 
 test('KMS v2 values have the same encryption key only if their key IDs match', () => {

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, test } from 'vitest';
 import { classifyExits } from './classify-exits.js';
 import { describeExitCause, isCorruption } from './exit-patterns.js';
@@ -171,14 +171,14 @@ describe('exit classification', () => {
     ]);
   });
 
-  it('does not throw on arbitrary text', () => {
+  it('does not throw on arbitrary text', async () => {
     expect(classifyExits('')).toEqual({ runs: [] });
     const line = fc.oneof(
       fc.string(),
       fc.json(),
       fc.constantFrom(banner, critical('x'), '{"level":"fatal"}', '{'),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(line), (lines) => {
         for (const end of classifyExits(lines.join('\n')).runs) expect(typeof end.text).toBe('string');
       }),

@@ -109,7 +109,7 @@ export function etcdEnvironmentOf(settings: EtcdConfSettings, version: string): 
 
 /** Waits until a linearizable read succeeds, up to {@link startTimeoutMs}. */
 export async function waitForHealthyMember(admin: EtcdAdmin): Promise<void> {
-  for (const end = performance.now() + startTimeoutMs; ; ) {
+  for (const end = performance.now() + startTimeoutMs; ;) {
     try {
       await admin.linearizableRead();
       return;

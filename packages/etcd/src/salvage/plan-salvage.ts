@@ -131,7 +131,7 @@ function piecesBetween(runs: readonly NamedRun[], start: number, end: number, ow
     (a, b) => Number(b.owner === owner) - Number(a.owner === owner) || b.last - a.last,
   );
   const pieces: LogPiece[] = [];
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const run = preferred.find(({ after, last }) => after <= at && at < last);
     if (run === undefined) break;
     const after = Math.max(run.after, start, at - overlapEntries);

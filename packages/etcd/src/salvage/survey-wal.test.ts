@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { crc32c } from '../disk/crc32c.js';
 import { encodeWalFrame, walRecordType } from '../disk/wal-record.js';
@@ -158,7 +158,7 @@ test("with any damage, a deposed leader's entries are never mixed with its succe
     zeros: fc.constantFrom(0, 0, 30, 200),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(fault, { maxLength: 6 }), async (faults) => {
+    fc.property(fc.array(fault, { maxLength: 6 }), async (faults) => {
       const members = [
         encode([...common, ...deposed]),
         encode([...common, ...deposed], entries(16, 40, 3)),

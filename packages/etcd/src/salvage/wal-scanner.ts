@@ -49,7 +49,7 @@ export class WalScanner {
 
   /** Yields the records in batches. Damage shows as a distance between two records. */
   async *read(): AsyncGenerator<readonly ScannedRecord[]> {
-    for (let bytes: number | undefined = chunkBytes; bytes !== undefined; ) {
+    for (let bytes: number | undefined = chunkBytes; bytes !== undefined;) {
       const chunk = await this.files.read(this.file, this.offset, bytes);
       const records: ScannedRecord[] = [];
       const isLast: boolean = chunk.length < bytes;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { replayBlocker } from '../history/raft-append.js';
 import { checkVersionSupport, compareVersions, featuresOf, minorOf, parseEtcdVersion } from './versions.js';
@@ -29,9 +29,9 @@ describe('etcd versions', () => {
     expect(parseEtcdVersion(text)).toBeUndefined();
   });
 
-  it('versions are ordered numerically', () => {
+  it('versions are ordered numerically', async () => {
     const numbers = fc.tuple(fc.nat(20), fc.nat(20), fc.nat(200));
-    fc.assert(
+    await fc.assert(
       fc.property(numbers, numbers, (a, b) => {
         const expected = a[0] - b[0] || a[1] - b[1] || a[2] - b[2];
         expect(Math.sign(compareVersions(version(a.join('.')), version(b.join('.'))))).toBe(
@@ -66,9 +66,9 @@ describe('etcd versions', () => {
     if (support.kind !== 'ok') expect(support.why).toMatch(why!);
   });
 
-  it('every accepted version has a feature table entry', () => {
+  it('every accepted version has a feature table entry', async () => {
     const any = fc.tuple(fc.nat(5), fc.nat(12), fc.nat(40)).map((numbers) => version(numbers.join('.')));
-    fc.assert(
+    await fc.assert(
       fc.property(any, (each) => {
         if (checkVersionSupport(each).kind !== 'refuse')
           expect(featuresOf(each).gatewayPaths.length).toBeGreaterThan(0);

@@ -138,7 +138,7 @@ async function* pagesOf<T extends { key: string }>(
     const isStuck = next === undefined || visited.has(JSON.stringify(next)) || visited.size >= pagesMax;
     return isStuck ? undefined : { entries, next };
   };
-  for (let { query } = request; query !== undefined; ) {
+  for (let { query } = request; query !== undefined;) {
     visited.add(JSON.stringify(query));
     const page = await client.call({ ...request, query }, parsePage);
     yield page.entries.filter(({ key }) => key.startsWith(request.subject));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { S3Client } from './client.js';
 import { listObjects } from './listing.js';
@@ -7,12 +7,12 @@ import { escapeXml, xmlElementText } from './xml.js';
 const seeded = { seed: 1, numRuns: 1_000 };
 const fragment = fc.constantFrom(...'<Key> </Key> & &amp; &# &#x ; 0 9 999999 fffff d800 lt é'.split(' '));
 
-test('any text survives escaping, and malformed markup never expands', () => {
+test('any text survives escaping, and malformed markup never expands', async () => {
   const property = fc.property(fc.string({ unit: fragment }), (text) => {
     expect(xmlElementText(`<Key>${escapeXml(text)}</Key>`, 'Key')).toBe(text);
     expect(xmlElementText(`<Key>${text}</Key>`, 'Key')!.length).toBeLessThanOrEqual(text.length);
   });
-  fc.assert(property, seeded);
+  await fc.assert(property, seeded);
 });
 
 test('a listing with a damaged page is an error, or has as many objects as the bucket', async () => {
@@ -38,13 +38,8 @@ test('a listing with a damaged page is an error, or has as many objects as the b
   expect(await list(first)).toBe(4);
   const offset = fc.noBias(fc.nat(first.length));
   const removed = fc.constantFrom(0, 1, 5, first.length);
-  const property = fc.asyncProperty(
-    offset,
-    removed,
-    fc.string({ maxLength: 3 }),
-    async (at, count, other) => {
-      expect([4, invalid]).toContain(await list(`${first.slice(0, at)}${other}${first.slice(at + count)}`));
-    },
-  );
+  const property = fc.property(offset, removed, fc.string({ maxLength: 3 }), async (at, count, other) => {
+    expect([4, invalid]).toContain(await list(`${first.slice(0, at)}${other}${first.slice(at + count)}`));
+  });
   await fc.assert(property, seeded);
 });

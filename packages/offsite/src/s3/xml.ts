@@ -6,7 +6,7 @@ export function xmlElements(xml: string, name: string): string[] {
   const open = `<${name}>`;
   const close = `</${name}>`;
   const found: string[] = [];
-  for (let start = xml.indexOf(open); start !== -1; ) {
+  for (let start = xml.indexOf(open); start !== -1;) {
     const end = xml.indexOf(close, start);
     if (end === -1) break;
     found.push(xml.slice(start + open.length, end));

@@ -49,7 +49,7 @@ export function tlvChildren(parent: Tlv): Tlv[] {
 /** Parses a series of consecutive elements. */
 export function readAllTlvs(bytes: Buffer): Tlv[] {
   const found: Tlv[] = [];
-  for (let offset = 0; offset < bytes.length; ) {
+  for (let offset = 0; offset < bytes.length;) {
     const child = readAt(bytes, offset);
     found.push(child);
     offset += child.der.length;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { classifyExpiry, expiryMsMax, isDueForRenewal, parseExpiry, validityFor } from './expiry.js';
 
@@ -39,9 +39,9 @@ describe('parseExpiry', () => {
     expect(() => parseExpiry(`${'9'.repeat(300)}h`)).toThrow(expect.objectContaining({ code: 'badExpiry' }));
   });
 
-  test('parses any combination of hours, minutes and seconds', () => {
+  test('parses any combination of hours, minutes and seconds', async () => {
     const part = fc.nat({ max: 100_000 });
-    fc.assert(
+    await fc.assert(
       fc.property(part, part, part, (h, m, s) => {
         const ms = h * hourMs + m * 60_000 + s * 1_000;
         if (ms === 0) return;
@@ -50,9 +50,9 @@ describe('parseExpiry', () => {
     );
   });
 
-  test('returns a positive, bounded duration or throws badExpiry for any text', () => {
+  test('returns a positive, bounded duration or throws badExpiry for any text', async () => {
     const text = fc.oneof(fc.string(), fc.stringMatching(/^[0-9.hmsdy+-]{0,12}$/));
-    fc.assert(
+    await fc.assert(
       fc.property(text, (input) => {
         try {
           const ms = parseExpiry(input);

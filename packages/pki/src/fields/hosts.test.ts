@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { formatIp, parseIp } from '../encoding/ip-address.js';
 import { parseSanHost, toSubjectAltNames } from './hosts.js';
@@ -95,14 +95,14 @@ describe('host parsing', () => {
 });
 
 describe('IP addresses', () => {
-  test('without a zone are recognized exactly when Node recognizes them', () => {
+  test('without a zone are recognized exactly when Node recognizes them', async () => {
     const nearIp = fc.oneof(
       fc.ipV4(),
       fc.ipV6(),
       fc.stringMatching(/^[0-9a-f:.]{1,20}$/),
       fc.stringMatching(/^([0-9]{1,3}\.){3}[0-9]{1,3}$/),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(nearIp, (text) => {
         expect(parseIp(text) !== undefined, text).toBe(isIP(text) !== 0);
       }),
@@ -110,8 +110,8 @@ describe('IP addresses', () => {
     );
   });
 
-  test('are formatted in the same canonical form as URL uses, and round-trip', () => {
-    fc.assert(
+  test('are formatted in the same canonical form as URL uses, and round-trip', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ minLength: 16, maxLength: 16 }),
         fc.nat(15),

@@ -1,5 +1,5 @@
 import crypto from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { encodePem } from '../encoding/pem.js';
 import { generateKey, type KeyRequest } from '../fields/key.js';
@@ -60,7 +60,7 @@ describe('a certificate request', () => {
     const original = await readCertificateRequest(pem);
     const der = derOf(pem);
     await fc.assert(
-      fc.asyncProperty(fc.nat(der.length - 1), fc.integer({ min: 1, max: 255 }), async (index, flip) => {
+      fc.property(fc.nat(der.length - 1), fc.integer({ min: 1, max: 255 }), async (index, flip) => {
         const changed = Buffer.from(der);
         changed[index]! ^= flip;
         const read = await readCertificateRequest(encodePem('CERTIFICATE REQUEST', changed)).catch(

@@ -1,5 +1,5 @@
 import crypto from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { generateKey, type KeyRequest } from '../fields/key.js';
 import { parseCertificate, readCertificate } from '../read/read-certificate.js';
@@ -149,7 +149,7 @@ describe('a leaf certificate', () => {
       }),
     });
     await fc.assert(
-      fc.asyncProperty(inputs, async ({ hosts, uris, subject }) => {
+      fc.property(inputs, async ({ hosts, uris, subject }) => {
         const certificate = await issueCertificate({
           ...leafInput,
           authority,

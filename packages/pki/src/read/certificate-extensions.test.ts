@@ -1,6 +1,6 @@
 /** Damaged extensions are rejected with a DerError, or yield only values that the certificate contains. */
 import { X509Certificate } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DerError } from '../encoding/der-read.js';
 import { describeNameConstraints, readExtensions } from './certificate-extensions.js';
@@ -13,7 +13,7 @@ const oids = {
   extendedUsage: '551d25',
 };
 
-test('damaged alternative names yield only printable names that the extension contains', () => {
+test('damaged alternative names yield only printable names that the extension contains', async () => {
   const names = damaged(
     0x30,
     damaged(0x81, Buffer.from('a@example.org')),
@@ -21,7 +21,7 @@ test('damaged alternative names yield only printable names that the extension co
     damaged(0x86, Buffer.from('etcd-agent://prod/agent/etcd0')),
     damaged(0x87, hex('7f000001')),
   );
-  checkUnlessRejected(names, (value) => {
+  await checkUnlessRejected(names, (value) => {
     const { emails, dns, uris, ips } = readExtensions(certificateWith(oids.altNames, value)).altNames;
     const encoded = [
       ...emails.map((name) => element(0x81, Buffer.from(name))),
@@ -34,20 +34,20 @@ test('damaged alternative names yield only printable names that the extension co
   });
 });
 
-test('a damaged extended key usage yields the same usages as in OpenSSL', () => {
+test('a damaged extended key usage yields the same usages as in OpenSSL', async () => {
   const usages = damaged(
     0x30,
     damaged(0x06, hex('2b06010505070301')),
     damaged(0x06, hex('2b06010505070302')),
   );
-  checkUnlessRejected(usages, (value) => {
+  await checkUnlessRejected(usages, (value) => {
     const der = certificateWith(oids.extendedUsage, value);
     expect(readExtensions(der).usages.extended).toEqual(new X509Certificate(der).keyUsage);
   });
 });
 
-test('a damaged key usage yields no usage from its padding bits', () => {
-  checkUnlessRejected(damaged(0x03, hex('05a0')), (value) => {
+test('a damaged key usage yields no usage from its padding bits', async () => {
+  await checkUnlessRejected(damaged(0x03, hex('05a0')), (value) => {
     const { keyUsageBits } = readExtensions(certificateWith(oids.keyUsage, value)).usages;
     const [, , padding, ...bytes] = value;
     const digits = bytes.flatMap((byte) => [...byte.toString(2).padStart(8, '0')]);
@@ -58,8 +58,8 @@ test('a damaged key usage yields no usage from its padding bits', () => {
   });
 });
 
-test('a damaged path length yields only the number that it encodes', () => {
-  checkUnlessRejected(damage(hex('01')), (integer) => {
+test('a damaged path length yields only the number that it encodes', async () => {
+  await checkUnlessRejected(damage(hex('01')), (integer) => {
     const value = element(0x30, hex('0101ff'), element(0x02, integer));
     const { pathLength } = readExtensions(certificateWith(oids.basicConstraints, value));
     expect(pathLength).toBe(
@@ -68,23 +68,26 @@ test('a damaged path length yields only the number that it encodes', () => {
   });
 });
 
-test('damaged name constraints yield only printable text', () => {
+test('damaged name constraints yield only printable text', async () => {
   const permitted = damaged(0xa0, damaged(0x30, damaged(0x82, Buffer.from('example.org'))));
   const excluded = damaged(0xa1, damaged(0x30, damaged(0x87, hex('0a000000ff000000'))));
-  checkUnlessRejected(damaged(0x30, permitted, excluded), (value) => {
+  await checkUnlessRejected(damaged(0x30, permitted, excluded), (value) => {
     expect(describeNameConstraints(value).text).toMatch(/^[ -~]*$/);
   });
 });
 
-test('a certificate that is damaged anywhere yields only a key identifier that it contains', () => {
-  checkUnlessRejected(damage(certificateWith(oids.keyId, hex('040401020304'))), (der) => {
+test('a certificate that is damaged anywhere yields only a key identifier that it contains', async () => {
+  await checkUnlessRejected(damage(certificateWith(oids.keyId, hex('040401020304'))), (der) => {
     const { subjectKeyId } = readExtensions(der);
     if (subjectKeyId !== undefined) expect(der.includes(element(0x04, subjectKeyId))).toBe(true);
   });
 });
 
 /** Runs `check` on seeded inputs. The parser must accept some of them and reject others. */
-function checkUnlessRejected(inputs: fc.Arbitrary<Buffer>, check: (input: Buffer) => void): void {
+async function checkUnlessRejected(
+  inputs: fc.Arbitrary<Buffer>,
+  check: (input: Buffer) => void,
+): Promise<void> {
   const outcomes = new Set<string>();
   const property = fc.property(inputs, (input) => {
     try {
@@ -95,7 +98,7 @@ function checkUnlessRejected(inputs: fc.Arbitrary<Buffer>, check: (input: Buffer
       outcomes.add('rejected');
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 1_000 });
+  await fc.assert(property, { seed: 1, numRuns: 1_000 });
   expect(outcomes).toEqual(new Set(['accepted', 'rejected']));
 }
 

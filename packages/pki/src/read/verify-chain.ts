@@ -108,7 +108,7 @@ export function chainToRoot(bundle: string): string[] {
 export function issuerPath(bundle: string): ParsedCertificate[] {
   const [first, ...others] = parseCertificates(bundle, 'the CA certificate');
   const path = [first];
-  for (let last = first; ; ) {
+  for (let last = first; ;) {
     const { x509 } = last;
     const candidates = [last, ...others.filter((each) => !path.includes(each))];
     const issuer =

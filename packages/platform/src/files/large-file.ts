@@ -35,7 +35,7 @@ export function appendAt(
       const { size } = await handle.stat();
       if (size !== offset) return size;
       try {
-        for (let done = 0; done < bytes.length; ) {
+        for (let done = 0; done < bytes.length;) {
           const { bytesWritten } = await handle.write(bytes, done, bytes.length - done, offset + done);
           done += bytesWritten;
         }

@@ -64,7 +64,7 @@ export class PartialFile {
    */
   append(bytes: Uint8Array): Promise<void> {
     return asFileError('write', this.part, async () => {
-      for (let from = 0; from < bytes.length; ) {
+      for (let from = 0; from < bytes.length;) {
         const some = bytes.subarray(from, from + blockBytes - this.filled);
         this.block.set(some, this.filled);
         this.filled += some.length;
@@ -144,7 +144,7 @@ export class PartialFile {
   }
 
   private async write(bytes: Buffer, at: number): Promise<void> {
-    for (let done = 0; done < bytes.length; )
+    for (let done = 0; done < bytes.length;)
       done += (await this.handle.write(bytes, done, bytes.length - done, at + done)).bytesWritten;
   }
 }

@@ -98,7 +98,7 @@ export function streamFile(path: string, options?: { end: number }): Readable {
 async function* chunksOf(path: string, bytesMax: number): AsyncGenerator<Buffer> {
   const file = await openForReading(path);
   try {
-    for (let offset = 0; offset < bytesMax; ) {
+    for (let offset = 0; offset < bytesMax;) {
       const buffer = Buffer.allocUnsafe(Math.min(streamChunkBytes, bytesMax - offset));
       const { bytesRead } = await file.read(buffer, 0, buffer.length, offset);
       if (bytesRead === 0) return;

@@ -56,7 +56,7 @@ function lostLine(count: number): string {
  */
 function writeWhole(fd: number, text: string, onStarted: () => void): void {
   let rest = Buffer.from(text);
-  for (let busy = 0; rest.length > 0; ) {
+  for (let busy = 0; rest.length > 0;) {
     try {
       rest = rest.subarray(writeSync(fd, rest));
       if (rest.length > 0) onStarted();

@@ -1,4 +1,4 @@
-/** Runs real processes. Node.js 20 tests the fallback, and later releases test the `execve`. */
+/** Runs real processes. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
@@ -23,6 +23,7 @@ function run(body: string, command = 'program') {
 
 test.each([
   ['a requested exit', 'exitNow(130)', 130, /^$/],
+  ['an exit without execve', 'delete process.execve; exitNow(4)', 4, /^$/],
   ['an idle event loop', 'process.exitCode = 3', 3, /^$/],
   ['an uncaught error', "throw new Error('planted')", 1, /^Error: planted\n +at /],
   ['an unhandled rejection', "Promise.reject(new Error('planted'))", 1, /^Error: planted\n +at /],

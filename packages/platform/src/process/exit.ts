@@ -9,9 +9,6 @@ import { collectGarbage } from '../files/buffers.js';
 
 const shell = '/bin/sh';
 
-/** Node.js has this function since 22.15. */
-type Execve = (file: string, args: readonly string[], env: object) => never;
-
 interface StandardStream {
   readonly _handle?: { setBlocking?(isBlocking: boolean): void } | null;
 }
@@ -53,7 +50,7 @@ function avoidShutdown(code: number): void {
 
 /** The kernel ends all other threads in an `execve`, and the shell supplies the exit code. Returns if unsupported. */
 function replaceProcess(code: number): void {
-  const { execve } = process as { execve?: Execve };
+  const { execve } = process;
   if (execve === undefined) return;
   // In some Node.js releases, a failed `execve` aborts the process.
   accessSync(shell, constants.X_OK);

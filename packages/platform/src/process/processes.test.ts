@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { eventually, temporaryDirectory } from '../testing/scratch.js';
 import {
@@ -61,9 +61,9 @@ test('a zombie counts as gone', async () => {
   expect(() => process.kill(pid, 0)).not.toThrow();
 });
 
-test('a process name cannot spoof the later fields of /proc/PID/stat', () => {
+test('a process name cannot spoof the later fields of /proc/PID/stat', async () => {
   const name = fc.string({ unit: fc.constantFrom('a', ' ', '(', ')', 'Z', '1'), maxLength: 15 });
-  fc.assert(
+  await fc.assert(
     fc.property(name, fc.nat(), fc.nat(), (comm, sessionId, startTicks) => {
       const line = `12 (${comm}) S 1 12 ${sessionId} 0 -1 4194560 1 2 3 4 5 6 7 8 20 0 1 0 ${startTicks} 99 100\n`;
       expect(parseProcessStat(line)).toEqual({ sessionId, startTicks, frozen: false });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseEnvironmentFile } from './environment-file.js';
 
@@ -36,12 +36,12 @@ test.each([
   expect(parseEnvironmentFile(text)).toEqual({ kind: 'unterminated', line });
 });
 
-test('any value without control characters round-trips in double quotes', () => {
+test('any value without control characters round-trips in double quotes', async () => {
   const value = fc.string({
     unit: fc.constantFrom('a', '"', '\\', '$', '`', ' ', "'", '#', '=', 'é'),
     maxLength: 20,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(value, (original) => {
       const line = `KEY="${original.replace(/["\\`$]/g, '\\$&')}"`;
       expect(parseEnvironmentFile(line)).toEqual({ kind: 'values', values: { KEY: original } });

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { runProgram } from '../process/run-program.js';
 import type { EtcdUnit } from '../services/service-manager.js';
@@ -98,13 +98,13 @@ test.each([
   );
 });
 
-test('any path is either rejected or written intact on a single line', () => {
+test('any path is either rejected or written intact on a single line', async () => {
   const lines = renderDropIn(unit).split('\n').length;
   const segment = fc.string({
     unit: fc.constantFrom('a', '/', '%', ' ', '\n', '"', '*', '\\', '$', 'é', '.'),
     maxLength: 12,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(segment, (tail) => {
       const environmentFile = `/${tail}`;
       let text: string;

@@ -15,7 +15,7 @@ export interface TlsIdentity {
 
 export type TlsRole = 'server' | 'client';
 
-/** Use OpenSSL security level 2, as curl and Python do on current distributions. Node 20's default allows weaker keys. */
+/** Use OpenSSL security level 2, as curl and Python do on current distributions. */
 const ciphers = 'DEFAULT:@SECLEVEL=2';
 const handshakeMsMax = 30_000;
 const anyName = { checkServerIdentity: () => undefined };

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type CertificateIdentity,
@@ -19,8 +19,8 @@ const agent = 'etcd-agent://prod/agent/etcd0';
 const coordinator = 'etcd-agent://prod/coordinator/main';
 
 describe('the identity in a certificate', () => {
-  it('round-trips alongside URIs of other schemes', () => {
-    fc.assert(
+  it('round-trips alongside URIs of other schemes', async () => {
+    await fc.assert(
       fc.property(
         identities,
         fc.array(fc.constantFrom('https://example.org/', 'urn:uuid:1', 'spiffe://prod/agent')),
@@ -38,8 +38,8 @@ describe('the identity in a certificate', () => {
     expect(identityFromUris([agent, 'etcd-agent://nonsense'])).toBeUndefined();
   });
 
-  it('is parsed only from its exact canonical URI', () => {
-    fc.assert(
+  it('is parsed only from its exact canonical URI', async () => {
+    await fc.assert(
       fc.property(
         fc.oneof(
           fc.string(),

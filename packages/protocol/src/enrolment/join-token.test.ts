@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { sampleToken } from '../testing/samples.js';
 import { decodeJoinToken, encodeJoinToken, type JoinToken } from './join-token.js';
@@ -18,16 +18,16 @@ const tokens: fc.Arbitrary<JoinToken> = fc.record({
 const line = encodeJoinToken(sampleToken);
 
 describe('a join token', () => {
-  it('round-trips, ignoring surrounding whitespace', () => {
-    fc.assert(
+  it('round-trips, ignoring surrounding whitespace', async () => {
+    await fc.assert(
       fc.property(tokens, fc.constantFrom('', '\n', '\r\n', ' \t'), (token, space) => {
         expect(decodeJoinToken(space + encodeJoinToken(token) + space)).toEqual({ kind: 'ok', token });
       }),
     );
   });
 
-  it('is a single line that needs no shell quoting', () => {
-    fc.assert(
+  it('is a single line that needs no shell quoting', async () => {
+    await fc.assert(
       fc.property(tokens, (token) => {
         expect(encodeJoinToken(token)).toMatch(/^[A-Za-z0-9._-]+$/);
       }),
@@ -40,9 +40,9 @@ describe('a join token', () => {
     }
   });
 
-  it('is rejected if one character is changed or inserted', () => {
+  it('is rejected if one character is changed or inserted', async () => {
     const letters = fc.constantFrom(...'AZaz09-_.=+/!');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(line.length - 1), letters, fc.constantFrom(0, 1), (at, letter, cut) => {
         const altered = line.slice(0, at) + letter + line.slice(at + cut);
         if (altered !== line) expect(decodeJoinToken(altered).kind).toBe('malformed');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { sampleToken } from '../testing/samples.js';
 import { agentProof, coordinatorProof, enrolmentKey, proofsEqual, tlsExporterBytes } from './proof.js';
@@ -12,10 +12,10 @@ const hashes = fc.stringMatching(/^[0-9a-f]{64}$/);
 const names = fc.stringMatching(/^[a-z0-9]{1,8}$/);
 
 describe('the enrolment key', () => {
-  it('is the same on both sides of a connection and differs between connections', () => {
+  it('is the same on both sides of a connection and differs between connections', async () => {
     expect(enrolmentKey(sampleToken.secret, exporter)).toEqual(key);
     const bytes = fc.uint8Array({ minLength: tlsExporterBytes, maxLength: tlsExporterBytes });
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, bytes, (left, right) => {
         const equal = Buffer.from(left).equals(right);
         const [a, b] = [left, right].map((each) => Buffer.from(enrolmentKey(sampleToken.secret, each)));
@@ -37,8 +37,8 @@ describe('the enrolment key', () => {
 });
 
 describe('the HMAC proof that a party knows the join token', () => {
-  it("from the coordinator cannot be reflected as the agent's proof, even for the same hash", () => {
-    fc.assert(
+  it("from the coordinator cannot be reflected as the agent's proof, even for the same hash", async () => {
+    await fc.assert(
       fc.property(hashes, (hash) => {
         expect(coordinatorProof(key, context, hash)).not.toBe(agentProof(key, context, hash));
       }),
@@ -60,9 +60,9 @@ describe('the HMAC proof that a party knows the join token', () => {
     ['agent', agentProof],
   ] as const)(
     'from the %s changes with the cluster name, the node name and the hash of the CA or public key',
-    (_role, proof) => {
+    async (_role, proof) => {
       const inputs = fc.tuple(names, names, hashes);
-      fc.assert(
+      await fc.assert(
         fc.property(inputs, inputs, (left, right) => {
           const [a, b] = [left, right].map(([cluster, node, hash]) => proof(key, { cluster, node }, hash));
           expect(a === b).toBe(left.join(' ') === right.join(' '));

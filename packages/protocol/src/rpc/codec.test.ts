@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeMessage, encodeMessage, type RpcMessage } from './codec.js';
 import { rpcLimits } from './limits.js';
@@ -31,8 +31,8 @@ const messages: fc.Arbitrary<RpcMessage> = fc.oneof(
 const request = { jsonrpc: '2.0', id: 1, method: 'node.observe', params: {} };
 
 describe('a message', () => {
-  it('round-trips', () => {
-    fc.assert(
+  it('round-trips', async () => {
+    await fc.assert(
       fc.property(messages, (message) => {
         expect(decodeMessage(encodeMessage(message))).toEqual(message);
       }),
@@ -63,8 +63,8 @@ describe('a message', () => {
 });
 
 describe('decoding an invalid frame', () => {
-  it('returns undefined for arbitrary text and never throws', () => {
-    fc.assert(
+  it('returns undefined for arbitrary text and never throws', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string({ unit: 'binary' }), fc.json()), (frame) => {
         expect(decodeMessage(frame)).toBeUndefined();
       }),

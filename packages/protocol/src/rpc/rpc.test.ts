@@ -1,5 +1,5 @@
 /** Tests the RPC client and server over an in-memory channel pair with manual timers. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 import type { CallerRole } from '../enrolment/identity.js';
@@ -208,7 +208,7 @@ describe('a call', () => {
       fc.json().map((body) => `{"jsonrpc":"2.0","id":1,"result":${body}}`),
     );
     await fc.assert(
-      fc.asyncProperty(frames, async (frame) => {
+      fc.property(frames, async (frame) => {
         const { caller, far } = link({ handlers: { 'etcd.stop': never } });
         const call = caller.call('etcd.stop', {});
         far.send(frame);
@@ -371,7 +371,7 @@ describe('the RPC server', () => {
         .map((body) => JSON.stringify(body)),
     );
     await fc.assert(
-      fc.asyncProperty(frames, fc.constantFrom<CallerRole>('coordinator', 'peer'), async (frame, role) => {
+      fc.property(frames, fc.constantFrom<CallerRole>('coordinator', 'peer'), async (frame, role) => {
         run.mockClear();
         const onError = vi.fn();
         const [near, far] = channelPair();

@@ -1,6 +1,6 @@
 import type { AppendedEntry, LogSegment } from '@etcd-agent/etcd';
 import type { ReplayTarget } from '@etcd-agent/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { feedLogEntries } from './feed.js';
 
@@ -44,7 +44,7 @@ async function run(segments: readonly LogSegment[], target: ReplayTarget) {
 it('stops at the entry that creates the target revision, however the segments overlap', async () => {
   const logs = fc.array(fc.constantFrom(0, 1), { minLength: 1, maxLength: 60, size: 'max' });
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       logs,
       fc.integer({ min: 1, max: 9 }),
       fc.nat(3),

@@ -27,7 +27,7 @@ export async function copySelectedKeys(path: string, output: string, selection: 
   const prefix = Buffer.from(selection.prefix, 'base64');
   const copy = await open(output, 'wx', 0o600);
   const writeAt = (offset: number, bytes: Uint8Array): void => {
-    for (let done = 0; done < bytes.length; )
+    for (let done = 0; done < bytes.length;)
       done += writeSync(copy.fd, bytes, done, bytes.length - done, offset + done);
   };
   await withFileReader(path, async (readAt) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { planSnapshot, type SnapshotCandidate, type SnapshotPlanInput } from './plan-snapshot.js';
 
@@ -134,7 +134,7 @@ it.each<[string, SnapshotPlanInput, RegExp]>([
   expect(`${mark}: ${decision.why}`).toMatch(expected);
 });
 
-it('exactly one agent takes a snapshot when it is due, and every agent would if it were an hour overdue', () => {
+it('exactly one agent takes a snapshot when it is due, and every agent would if it were an hour overdue', async () => {
   const candidates = fc.uniqueArray(
     fc.record({
       node: fc.constantFrom('a', 'b', 'c', 'd', 'e'),
@@ -142,7 +142,7 @@ it('exactly one agent takes a snapshot when it is due, and every agent would if 
     }),
     { selector: ({ node: name }) => name, minLength: 1, maxLength: 5 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(candidates, fc.nat(4), (drawn, leader) => {
       const all = drawn.map(({ node: name, ageMs }, at) => node(name, ageMs, { leads: at === leader }));
       const snapshottingNodes = (lateMs: number) =>

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type FreeSpaceRequirements, planDiskCleanup, type RetentionClass } from './plan-disk.js';
 
@@ -51,7 +51,7 @@ test("a running restore's file displaces no history, and an abandoned one goes f
   expect(removed(99, {}, [item('a', 'abandoned', 8), item('b', 'expired', 8)])).toBe('b');
 });
 
-test('no shortage deletes protected data or a file in use', () => {
+test('no shortage deletes protected data or a file in use', async () => {
   const bytes = fc.nat(40).map((size) => size * GiB);
   const anyNeeds = fc.record({
     etcdBytes: bytes,
@@ -65,7 +65,7 @@ test('no shortage deletes protected data or a file in use', () => {
     anyNeeds,
     (free, each) => !/newest|part/.test(removed(free, each, items)),
   );
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
   expect(removed(0, { etcdBytes: 1e15 }, items)).toBe('quarantine previous log');
 });
 

@@ -90,7 +90,7 @@ async function repairInto(
   const keepsZeros = database.damage === null;
   const output = await open(file, 'wx', 0o600);
   const writeAt = (offset: number, bytes: Uint8Array): void => {
-    for (let done = 0; done < bytes.length; )
+    for (let done = 0; done < bytes.length;)
       done += writeSync(output.fd, bytes, done, bytes.length - done, offset + done);
   };
   return withFileReader(database.file, (readAt) =>

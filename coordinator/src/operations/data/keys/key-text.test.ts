@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { formatKey, parseEscapedKey } from './key-text.js';
 
@@ -13,14 +13,14 @@ it.each<[string, Uint8Array, string]>([
   expect([...parseEscapedKey(text)]).toEqual([...key]);
 });
 
-it('every key round-trips through its text form', () => {
+it('every key round-trips through its text form', async () => {
   const keys = fc.oneof(
     fc.uint8Array(),
     fc
       .string({ unit: fc.constantFrom('a', '\\', 'x', 'ä', '\n', '\u{10ffff}', '\ufeff') })
       .map((text) => Buffer.from(text)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(keys, (key) => {
       expect([...parseEscapedKey(formatKey(key))]).toEqual([...key]);
     }),

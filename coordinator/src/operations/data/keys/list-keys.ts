@@ -92,7 +92,7 @@ async function walkAll(
   let noted = performance.now();
   let revision = await now(keyClient);
   let changed = false;
-  for (let rest = applicationKeyRanges([prefixRange(prefix)]); rest.length > 0; ) {
+  for (let rest = applicationKeyRanges([prefixRange(prefix)]); rest.length > 0;) {
     const range = rest[0]!;
     let from = range.from;
     try {

@@ -1,5 +1,5 @@
 import type { EtcdInstallation } from '@etcd-agent/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import {
@@ -89,7 +89,7 @@ describe('a host with etcd installed', () => {
   });
 });
 
-it('etcd is never installed on a host that runs a member or has its data', () => {
+it('etcd is never installed on a host that runs a member or has its data', async () => {
   const anyInstallation = fc.record({
     etcd: fc.constantFrom(found, bare().etcd, { kind: 'broken', path: '/x', why: 'y' } as const),
     installed: fc.constantFrom(
@@ -101,7 +101,7 @@ it('etcd is never installed on a host that runs a member or has its data', () =>
     package: fc.constantFrom(bare().installPackage, { kind: 'unavailable', why: 'x' } as const),
     unfinished: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(anyInstallation, fc.constantFrom(fromPackage, fromFile), (installation, source) => {
       expect(
         needsEtcdInstall(decideEtcdInstall('n', source, bare({ ...installation, held: 'an etcd runs' }))),

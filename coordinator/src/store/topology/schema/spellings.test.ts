@@ -1,6 +1,6 @@
 /** Tests sizes, durations, option names and cipher suites in the topology, and that the JSON schema agrees. */
 import { Ajv2020 } from 'ajv/dist/2020.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import type { Failure } from '../../../base/failure.js';
@@ -107,7 +107,7 @@ it.each<[string, unknown]>([
   },
 );
 
-it('the JSON schema accepts the template and agrees with the parser on random spellings', () => {
+it('the JSON schema accepts the template and agrees with the parser on random spellings', async () => {
   expect(fitsJsonSchema(parse(topologyTemplate))).toBe(true);
   const units = ['', 'ms', 's', 'm', 'h', 'd', 'M', 'G', 'Ki', 'MiB', 'kb', 'B', 'i', 'y', 'm5s', 'm5', 's '];
   const parts = [['', '', '-'], ['1', '20', '1.5', '1,5', '2.0', '.5', ''], ['', ' '], units];
@@ -116,7 +116,7 @@ it('the JSON schema accepts the template and agrees with the parser on random sp
     ...['etcd.maxRequestBytes', 'etcd.electionTimeout', 'etcd.autoCompactionRetention'],
     ...['healing.quarantine', 'snapshots.minFreeBytes', 'pki.expiry'],
   );
-  fc.assert(
+  await fc.assert(
     fc.property(paths, spelling, (path, text) => {
       const issues = topologySchema.safeParse(fileWith(path, text)).error?.issues ?? [];
       const isWellFormed = issues.every(({ message }) => /out of range|not between/.test(message));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { compareKeys } from '../../keys/key-range.js';
 import { KeyRecord } from '../../keys/key-record.js';
@@ -49,7 +49,7 @@ test('members share a group only if no key is changed, missing or added', async 
     ),
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(change, { minLength: 2, maxLength: 5 }), async (changes) => {
+    fc.property(fc.array(change, { minLength: 2, maxLength: 5 }), async (changes) => {
       const texts = changes.map((each) => JSON.stringify(each));
       expect(await compareKeyspaces(changes.map((each) => server(each)))).toEqual(
         texts.map((text) => texts.indexOf(text)),

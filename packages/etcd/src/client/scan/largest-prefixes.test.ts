@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { compareKeys, isInRange, type KeyRange } from '../../keys/key-range.js';
 import { EtcdError } from '../admin.js';
@@ -93,7 +93,7 @@ it('reports any key as short, printable text that is not a command-line option',
     fc.constantFrom('--yes/a', '\u001b[2J/a', 'a\n\u202e/b'),
   );
   await fc.assert(
-    fc.asyncProperty(keys, async (key) => {
+    fc.property(keys, async (key) => {
       const { prefixes } = await scan([[key, 1]]);
       expect(prefixes[0]!.prefix).toMatch(/^(?!-)\P{C}{1,192}$/u);
     }),

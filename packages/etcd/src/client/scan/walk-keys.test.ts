@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { KeyClient, KeyPage } from '../../keys/key-client.js';
 import { prefixRange } from '../../keys/key-range.js';
@@ -55,7 +55,7 @@ async function walkAll(keys: readonly Buffer[], limit: number, tooLargeFrom?: nu
 
 it('paginated key listing returns every key once and in order, for any keys and page size', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(someKey, { maxLength: 200 }),
       fc.integer({ min: 1, max: 40 }),
       async (keys, limit) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { BoltFile, type ReadAt } from '../../disk/bolt.js';
 import { readStoredAuth } from '../../disk/stored-auth.js';
@@ -276,7 +276,7 @@ test('damaged page headers give a valid database', async () => {
   const sound = database(history(), { compacted: 20 });
   const log = logOf(history());
   const change = fc.tuple(fc.nat(sound.length / 4096 - 1), fc.nat(90), fc.nat(255));
-  const property = fc.asyncProperty(fc.array(change, { minLength: 4, maxLength: 8 }), async (changes) => {
+  const property = fc.property(fc.array(change, { minLength: 4, maxLength: 8 }), async (changes) => {
     const file = Buffer.from(sound);
     for (const [page, offset, byte] of changes) file[page * 4096 + offset] = byte;
     await repair(file, log).catch((error: Error) => expect(error.message).toMatch(/^no (page|record)/));
@@ -426,8 +426,8 @@ test('a result with no lost range has every record, whichever blocks the members
   const sound = database(writes, { compacted: 230 });
   const blocks = fc.array(fc.nat(sound.length / 4096 - 1), { minLength: 6, maxLength: 20 });
   let complete = 0;
-  const property = fc.asyncProperty(blocks, blocks, async (...lost) => {
-    const [own, other] = lost.map((each) =>
+  const property = fc.property(blocks, blocks, async (ownLost, otherLost) => {
+    const [own, other] = [ownLost, otherLost].map((each) =>
       each.reduce((file, at) => file.fill(0, at * 4096, (at + 1) * 4096), Buffer.from(sound)),
     );
     const result = await repair(own!, logOf(writes), 225, {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { sampleSpec } from '../../testing/samples.js';
 import { pathSchema } from '../scalars.js';
@@ -122,11 +122,11 @@ describe('a path', () => {
     },
   );
 
-  it('that is accepted is normalized and needs no quoting', () => {
+  it('that is accepted is normalized and needs no quoting', async () => {
     const parts = fc.array(fc.oneof(fc.constantFrom('.', '..', '', 'a', '.a', '..a'), fc.string()), {
       maxLength: 5,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(parts, (names) => {
         const path = `/${names.join('/')}`;
         if (!pathSchema.safeParse(path).success) return;

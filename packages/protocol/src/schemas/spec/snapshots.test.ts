@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { snapshotsToPrune } from './snapshots.js';
 
@@ -34,9 +34,9 @@ it.each<[string, [number, boolean?][], number[]]>([
   expect(hoursOf(snapshotsToPrune(list, { keep: 2, maxAgeMs: 72 * hourMs }, now))).toEqual(pruned);
 });
 
-it('a snapshot is pruned only if another verified one is at least as recent', () => {
+it('a snapshot is pruned only if another verified one is at least as recent', async () => {
   const any = fc.record({ hours: fc.nat(2_000), verified: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(any), fc.integer({ min: 1, max: 5 }), fc.nat(1_000), (all, keep, hours) => {
       const list = all.map((each) => snapshot(each.hours, each.verified));
       const policy = { keep, maxAgeMs: hours * hourMs };

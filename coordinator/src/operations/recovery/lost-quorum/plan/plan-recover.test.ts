@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { recoveryPlanText } from '../../../../cli/commands/recovery/recover-view.js';
 import {
@@ -322,8 +322,8 @@ describe('for any combination of disks', () => {
     maxLength: 5,
   });
 
-  it('recovery keeps every committed entry, never runs if a majority is intact, and never overstates which writes are kept', () => {
-    fc.assert(
+  it('recovery keeps every committed entry, never runs if a majority is intact, and never overstates which writes are kept', async () => {
+    await fc.assert(
       fc.property(kinds, (all) => {
         const nodes = all.map((each, at) =>
           each === 'silent' ? unreachableNode(at) : reachableNode(at, all.length, each as FakeDisk | 'wiped'),

@@ -1,6 +1,6 @@
 /** Tests the bootstrap planner with both typical and randomly generated situations. */
 import type { NodeObservation } from '@etcd-agent/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   arbitraryScenario,
@@ -44,8 +44,8 @@ const allowedWithoutData = ({ record }: BootstrapFacts): readonly string[] => [
 ];
 
 describe('a bootstrap plan for any situation', () => {
-  it('either refuses, with a next step for each reason, or ends with verification', () => {
-    fc.assert(
+  it('either refuses, with a next step for each reason, or ends with verification', async () => {
+    await fc.assert(
       fc.property(arbitraryScenario, (situation) => {
         const plan = planBootstrap(situation);
         if (plan.kind === 'refuse') {
@@ -60,8 +60,8 @@ describe('a bootstrap plan for any situation', () => {
     );
   });
 
-  it('is deterministic and serializable as JSON', () => {
-    fc.assert(
+  it('is deterministic and serializable as JSON', async () => {
+    await fc.assert(
       fc.property(arbitraryScenario, (situation) => {
         const plan = planBootstrap(situation);
         expect(planBootstrap(structuredClone(situation))).toEqual(plan);
@@ -71,8 +71,8 @@ describe('a bootstrap plan for any situation', () => {
     );
   });
 
-  it('refuses if any node has a foreign data directory', () => {
-    fc.assert(
+  it('refuses if any node has a foreign data directory', async () => {
+    await fc.assert(
       fc.property(arbitraryScenario, (situation) => {
         const foreign = situation.nodes.some(
           (node) => node.kind === 'linked' && node.snapshot.dataDir.kind === 'foreign',
@@ -83,8 +83,8 @@ describe('a bootstrap plan for any situation', () => {
     );
   });
 
-  it('never starts a member of a bootstrapped cluster without its data', () => {
-    fc.assert(
+  it('never starts a member of a bootstrapped cluster without its data', async () => {
+    await fc.assert(
       fc.property(arbitraryScenario, (situation) => {
         if (situation.record?.completedAt === undefined) return;
         const lost = situation.nodes.filter(
@@ -99,8 +99,8 @@ describe('a bootstrap plan for any situation', () => {
     );
   });
 
-  it('never starts a member without its data if its peers report that it has started before', () => {
-    fc.assert(
+  it('never starts a member without its data if its peers report that it has started before', async () => {
+    await fc.assert(
       fc.property(arbitraryScenario, (situation) => {
         if (situation.record === undefined || situation.reset) return;
         for (const node of situation.nodes) {
@@ -115,8 +115,8 @@ describe('a bootstrap plan for any situation', () => {
     );
   });
 
-  it('never resets a bootstrapped cluster', () => {
-    fc.assert(
+  it('never resets a bootstrapped cluster', async () => {
+    await fc.assert(
       fc.property(arbitraryScenario, (situation) => {
         if (situation.record?.completedAt !== undefined && situation.reset)
           expect(planBootstrap(situation).kind).toBe('refuse');
@@ -125,8 +125,8 @@ describe('a bootstrap plan for any situation', () => {
     );
   });
 
-  it('moves data directories aside only with --reset, and only those created by the bootstrap that is being reset', () => {
-    fc.assert(
+  it('moves data directories aside only with --reset, and only those created by the bootstrap that is being reset', async () => {
+    await fc.assert(
       fc.property(arbitraryScenario, (situation) => {
         for (const step of steps(situation)) {
           if (step.kind !== 'quarantine') continue;
@@ -142,7 +142,7 @@ describe('a bootstrap plan for any situation', () => {
     );
   });
 
-  it('orders its steps from enrollment to verification, and saves the cluster record before configuring the nodes', () => {
+  it('orders its steps from enrollment to verification, and saves the cluster record before configuring the nodes', async () => {
     const order: BootstrapStep['kind'][] = [
       'enrol',
       'quarantine',
@@ -153,7 +153,7 @@ describe('a bootstrap plan for any situation', () => {
       'start',
       'verify',
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(arbitraryScenario, (situation) => {
         const found = kinds(situation);
         // Nodes that already have a spec receive the current identities first. The others are configured after the
@@ -172,8 +172,8 @@ describe('a bootstrap plan for any situation', () => {
     );
   });
 
-  it('creates a cluster record for a new cluster, and runs preflight checks on every node if it starts any member', () => {
-    fc.assert(
+  it('creates a cluster record for a new cluster, and runs preflight checks on every node if it starts any member', async () => {
+    await fc.assert(
       fc.property(arbitraryScenario, (situation) => {
         const found = kinds(situation);
         if ((situation.record === undefined || situation.reset) && found.length > 0)
@@ -190,8 +190,8 @@ describe('a bootstrap plan for any situation', () => {
     );
   });
 
-  it('never starts etcd on a node where it is running, except in a new bootstrap', () => {
-    fc.assert(
+  it('never starts etcd on a node where it is running, except in a new bootstrap', async () => {
+    await fc.assert(
       fc.property(arbitraryScenario, (situation) => {
         if (situation.record === undefined || situation.reset) return;
         for (const node of situation.nodes.filter(running))
@@ -201,8 +201,8 @@ describe('a bootstrap plan for any situation', () => {
     );
   });
 
-  it('generates a new cluster token only for a new cluster or with --reset', () => {
-    fc.assert(
+  it('generates a new cluster token only for a new cluster or with --reset', async () => {
+    await fc.assert(
       fc.property(arbitraryScenario, (situation) => {
         const hasNewToken = steps(situation).some((step) => step.kind === 'record' && step.what === 'new');
         if (hasNewToken) expect(situation.record === undefined || situation.reset).toBe(true);
@@ -211,8 +211,8 @@ describe('a bootstrap plan for any situation', () => {
     );
   });
 
-  it('refuses if a node has a newer configuration than the coordinator or belongs to another bootstrap', () => {
-    fc.assert(
+  it('refuses if a node has a newer configuration than the coordinator or belongs to another bootstrap', async () => {
+    await fc.assert(
       fc.property(arbitraryScenario, (situation) => {
         const { record } = situation;
         if (record === undefined || situation.reset) return;
@@ -232,8 +232,8 @@ describe('a bootstrap plan for any situation', () => {
 });
 
 describe('a node that an operator removed', () => {
-  it('is never enrolled, issued certificates, started or verified, and its missing data does not block the bootstrap', () => {
-    fc.assert(
+  it('is never enrolled, issued certificates, started or verified, and its missing data does not block the bootstrap', async () => {
+    await fc.assert(
       fc.property(arbitraryScenario, (situation) => {
         for (const name of situation.record?.unwanted ?? []) {
           for (const kind of ['enrol', 'certify', 'start', 'verify'] as const)
