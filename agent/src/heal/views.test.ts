@@ -58,19 +58,23 @@ it('a restart between two observations resets the age', () => {
   expect(next.sinceMs).toBe(58_000);
 });
 
-async function reportLines(nowMs: number, state = observed()) {
+function statusAfterPoll(nowMs: number, state = observed(), stored = {}) {
   const host = {
-    heal: { read: async () => ({ history: [] }), journal: async () => undefined },
+    clock: { now: () => new Date('2027-01-01T12:00:00Z') },
+    heal: { read: async () => ({ history: [], ...stored }), journal: async () => undefined },
     store: { spec: async () => undefined },
   };
-  const { seen } = await healStatus('etcd0', host as never, {
+  return healStatus('etcd0', host as never, {
     observationHistory: new ObservationHistory([]),
     nowMs,
     maintenance: { published: () => undefined },
     ownState: undefined,
     lastAssessment: () => ({ ...assessment('serves', 0), atMs: 0, observed: state }),
   });
-  return seen.map(({ text }) => text);
+}
+
+async function reportLines(nowMs: number, state = observed()) {
+  return (await statusAfterPoll(nowMs, state)).seen.map(({ text }) => text);
 }
 
 it('a report starts with its age if the agent has stopped polling', async () => {
@@ -83,4 +87,12 @@ it('exits during a repair are not reported as repeated crashes', async () => {
   const line = 'etcd crashed 2 times in the last 10 min';
   expect(await reportLines(0, observed({ crashes }))).toContain(line);
   expect(await reportLines(0, observed({ crashes, journal: journal() }))).not.toContain(line);
+});
+
+it('a pause is reported until it expires or healing is resumed, whatever the last poll saw', async () => {
+  const pause = { until: '2027-01-01T13:00:00.000Z', by: 'root', reason: 'maintenance' };
+  const expired = { ...pause, until: '2027-01-01T11:00:00.000Z' };
+  expect((await statusAfterPoll(0, observed(), { pause })).pause).toEqual(pause);
+  expect((await statusAfterPoll(0, observed(), { pause: expired })).pause).toBeNull();
+  expect((await statusAfterPoll(0, observed({ pause }))).pause).toBeNull();
 });

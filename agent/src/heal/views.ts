@@ -4,6 +4,7 @@
  */
 import { formatDuration, type HealStatus, type MemberSpec, type PeerView } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
+import { activePause } from '../host/state/heal-store.js';
 import { hasLostSpec, lostSpecText } from '../host/state/lost-spec.js';
 import type { HealAssessment } from './assessment.js';
 import { etcdState, type ObservationHistory } from './observe/cluster/observation-history.js';
@@ -141,7 +142,8 @@ export async function healStatus(node: string, host: AgentHost, healer: Healer):
   return {
     node,
     policy: assessment?.spec.healing ?? null,
-    pause: assessment?.observed.pause ?? memory.pause ?? null,
+    // The last poll may precede `heal resume` by seconds if members do not respond.
+    pause: activePause(memory, host.clock.now().getTime()) ?? null,
     repair:
       journal === undefined
         ? null

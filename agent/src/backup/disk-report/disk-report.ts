@@ -24,6 +24,7 @@ import { clientCredentials } from '../../certificates/client-certificate.js';
 import type { Healer } from '../../heal/healer.js';
 import { walTail } from '../../heal/observe/local/local-facts.js';
 import type { AgentHost } from '../../host/agent-host.js';
+import { activePause } from '../../host/state/heal-store.js';
 import { readWal } from '../../member/data/data-dir.js';
 import { unmountedWalDisk } from '../../member/data/file-systems.js';
 import { quarantinePaths } from '../../member/data/quarantine-data.js';
@@ -53,7 +54,7 @@ export async function diskReport(node: string, host: AgentHost, healer: Healer):
       : readData(host, spec, responds),
     spec === undefined ? [] : findQuarantines(host, spec),
   ]);
-  const paused = memory.pause !== undefined && Date.parse(memory.pause.until) > host.clock.now().getTime();
+  const paused = activePause(memory, host.clock.now().getTime()) !== undefined;
   return {
     node,
     observedAt: host.clock.now().toISOString(),

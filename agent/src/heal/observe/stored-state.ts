@@ -4,7 +4,7 @@ import type { MemberSpec } from '@etcd-agent/protocol';
 import { clientCredentials } from '../../certificates/client-certificate.js';
 import { awaitsCoordinatorTakeover } from '../../certificates/replaced-coordinator.js';
 import type { AgentHost } from '../../host/agent-host.js';
-import { pendingReplaceRequest, type StoredHealState } from '../../host/state/heal-store.js';
+import { activePause, pendingReplaceRequest, type StoredHealState } from '../../host/state/heal-store.js';
 import type { RepairJournal } from '../../host/state/repair-journal.js';
 import type { DataDirRecord, StoredIdentity } from '../../host/state/store.js';
 import type { ObservedState } from '../plan/observed-state.js';
@@ -54,9 +54,9 @@ export function memoryFacts(
   memory: StoredHealState,
   wallMs: number,
 ): Pick<ObservedState, 'pause' | 'history' | 'relapsedMs' | 'fencedBy' | 'order'> {
-  const { pause, history, relapsedAt, fencedBy } = memory;
+  const { history, relapsedAt, fencedBy } = memory;
   return {
-    pause: pause !== undefined && Date.parse(pause.until) > wallMs ? pause : undefined,
+    pause: activePause(memory, wallMs),
     history: history.map(({ rule, startedAt, endedAt }) => ({
       rule,
       startedMs: Date.parse(startedAt),

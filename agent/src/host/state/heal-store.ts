@@ -89,6 +89,11 @@ export function pendingReplaceRequest(
 
 const empty: StoredHealState = { schema: 1, history: [], counters: {} };
 
+/** A pause that has expired stays in the file. */
+export function activePause({ pause }: StoredHealState, wallMs: number): StoredHealState['pause'] {
+  return pause !== undefined && Date.parse(pause.until) > wallMs ? pause : undefined;
+}
+
 /** A write-through cache of the healing state. A corrupt file causes a StateError and is never treated as empty. */
 export class HealStore {
   private readonly memoryFile: CachedStateFile<StoredHealState>;

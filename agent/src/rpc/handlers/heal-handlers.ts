@@ -14,6 +14,7 @@ import { localMemberId } from '../../heal/plan/conditions.js';
 import { failedGuards, repairStartGuards } from '../../heal/plan/guards/guards.js';
 import { compareLogIfDue, describeLoss } from '../../heal/plan/guards/last-copy.js';
 import { healStatus, peerView } from '../../heal/views.js';
+import { activePause } from '../../host/state/heal-store.js';
 import type { RepairJournal } from '../../host/state/repair-journal.js';
 import { recordFileSystems, requireWalDisk } from '../../member/data/file-systems.js';
 import { independentLocalMember } from '../../member/data/independence.js';
@@ -128,7 +129,7 @@ export const healHandlers: RpcHandlers<HealMethods, RpcCallContext> = {
   },
 
   async 'heal.resume'({ by }, { host, reconciler: { healer } }) {
-    const { pause } = await host.heal.read();
+    const pause = activePause(await host.heal.read(), host.clock.now().getTime());
     await host.heal.change(({ pause: _, ...memory }) => memory);
     await healer.events.record('operator', 'resume', `resumed by ${by}`);
     healer.wake();
