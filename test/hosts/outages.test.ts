@@ -152,16 +152,18 @@ function defineTests(lab: Lab): void {
     const host = await world.follower();
     await sleep(12_000);
     const startedMs = Date.now();
-    // The script kills the check after 65 s, which is longer than an etcd may stay unresponsive.
-    await host.sh(
-      `sed -i.saved 's|^run_database_check() .*|run_database_check() { sleep 65; }|' ${unitScript}`,
-    );
+    // The script kills the check after 65 s, which is longer than an etcd may stay unresponsive. The delay is in the
+    // program, because the agent would restore the script. Only the script runs it in the database's directory.
+    const checker = /\/usr\/[\w/-]+\/database-worker\.cjs/.exec(await host.must('cat', unitScript))![0];
+    const delay =
+      'if (process.cwd().endsWith("/snap")) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);';
+    await host.must('sed', '-i.saved', `1i ${delay}`, checker);
     await host.must('systemctl', 'restart', '--no-block', 'etcd');
     await expect
       .poll(async () => (await lab.coordinator(['status'])).stdout, patiently)
       .toContain('etcd has not started yet: its unit has been checking the database');
     await world.application.waitForWrite(host);
-    await host.must('mv', `${unitScript}.saved`, unitScript);
+    await host.must('mv', `${checker}.saved`, checker);
     const checks = { kind: 'checks', nodes: [host.name], ms: expect.toSatisfy((ms: number) => ms > 60_000) };
     await expectListed(startedMs, {
       scope: 'member',
