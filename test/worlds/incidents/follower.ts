@@ -45,6 +45,8 @@ const waitMsMax = 240_000;
 /** Agents need a few rounds to notice the effect of an action, and retry a failed start after up to a minute. */
 const repeatMsMax = 75_000;
 
+class RefusedCommand extends Error {}
+
 export class ActionFollower {
   /** The text of every action that `status` has printed. */
   readonly advice = new Set<string>();
@@ -70,7 +72,7 @@ export class ActionFollower {
     return status;
   }
 
-  /** Throws if a command is refused, a task does not fit the fault, or three actions are not enough. */
+  /** Throws if a command that is still advised is refused, a task does not fit the fault, or three actions are not enough. */
   async reach(goal: Goal): Promise<FollowedAction[]> {
     const followed: FollowedAction[] = [];
     const repairs = new Set(goal.repairs);
@@ -98,8 +100,11 @@ export class ActionFollower {
 
       this.log(`follows: ${action.text}`);
       let output = '';
-      if (repair === undefined) output = await this.paste(goal.fillIn(action.command!));
-      else {
+      if (repair === undefined) {
+        const printed = await this.runAdvice(problem, goal.fillIn(action.command!));
+        if (printed === undefined) continue;
+        output = printed;
+      } else {
         repairs.delete(repair);
         await repair.perform(action, (line) => this.paste(line));
       }
@@ -112,6 +117,19 @@ export class ActionFollower {
     throw new Error(`neither the agents nor the first action achieved that ${goal.name}`);
   }
 
+  /** Returns undefined if the command was refused because the agents have changed the situation since `status`. */
+  private async runAdvice(problem: Problem, command: string): Promise<string | undefined> {
+    try {
+      return await this.paste(command);
+    } catch (error) {
+      if (!(error instanceof RefusedCommand)) throw error;
+      const [first] = (await this.status()).problems;
+      if (first?.action.text === problem.action.text) throw error;
+      this.log(`refused, because the situation has changed: ${command}`);
+      return undefined;
+    }
+  }
+
   private async paste(command: string): Promise<string> {
     const outcome = await this.host.paste(withAnswers(command, this.clusterName));
     // Without a terminal, the second prompt of a restore prints the option that answers it.
@@ -120,8 +138,9 @@ export class ActionFollower {
       return outcome.stderr + (await this.paste(command + consent));
     // A command that has done its work exits 3 if the cluster is still degraded.
     const hasSucceeded = outcome.code === 0 || (outcome.code === 3 && !/^error:/m.test(outcome.stderr));
-    if (!hasSucceeded) throw new Error(`the advised command failed: ${command} ${describeOutcome(outcome)}`);
-    return outcome.stdout + outcome.stderr;
+    if (hasSucceeded) return outcome.stdout + outcome.stderr;
+    const message = `the advised command failed: ${command} ${describeOutcome(outcome)}`;
+    throw outcome.code === 6 ? new RefusedCommand(message) : new Error(message);
   }
 }
 
