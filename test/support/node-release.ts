@@ -1,4 +1,4 @@
-/** Fetches official Node.js builds from the npm registry, to test the oldest and newest supported releases. */
+/** Fetches official Node.js builds from the npm registry, to test the oldest supported release. */
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
