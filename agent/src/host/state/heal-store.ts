@@ -90,7 +90,10 @@ export function pendingReplaceRequest(
 const empty: StoredHealState = { schema: 1, history: [], counters: {} };
 
 /** A pause that has expired stays in the file. */
-export function activePause({ pause }: StoredHealState, wallMs: number): StoredHealState['pause'] {
+export function activePause(
+  { pause }: Pick<StoredHealState, 'pause'>,
+  wallMs: number,
+): StoredHealState['pause'] {
   return pause !== undefined && Date.parse(pause.until) > wallMs ? pause : undefined;
 }
 

@@ -12,6 +12,7 @@ import type { AgentHost } from '../../host/agent-host.js';
 import { Loop } from '../../host/loop.js';
 import type { Mutex } from '../../host/mutex.js';
 import type { EventLog } from '../../host/state/events.js';
+import { activePause } from '../../host/state/heal-store.js';
 import { effectiveSpec } from '../../member/config/effective-spec.js';
 import { hasRevocationLists } from '../../member/config/revocation-files.js';
 import { etcdUnit } from '../../member/service/etcd-unit.js';
@@ -107,7 +108,7 @@ export class FileRewriteWatcher {
   private async specToEnforce(): Promise<MemberSpec | undefined> {
     const { host } = this;
     const [spec, { pause }] = await Promise.all([effectiveSpec(host), host.heal.read()]);
-    const isPaused = pause !== undefined && Date.parse(pause.until) > host.clock.now().getTime();
+    const isPaused = activePause({ pause }, host.clock.now().getTime()) !== undefined;
     return isPaused || spec?.healing.mode === 'watch' ? undefined : spec;
   }
 

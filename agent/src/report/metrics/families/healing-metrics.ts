@@ -1,14 +1,16 @@
 /** Metrics about repairs, rollbacks and planned changes on this node. */
+
 import { isWaitRule, needsOperator, waitCauses } from '@etcd-agent/protocol';
 import { rejoinRules } from '../../../heal/plan/repair/rejoin-evidence.js';
+import { activePause } from '../../../host/state/heal-store.js';
 import { isMemberExpected, type MetricInputs, type MetricTable, msToSeconds } from './metric-inputs.js';
 
 export function healingMetrics(facts: MetricInputs): MetricTable {
-  const { spec, assessment, counters, pause, restart, now } = facts;
+  const { spec, assessment, counters, restart, now } = facts;
   const all = isMemberExpected(facts) ? [...facts.localWaits, ...(assessment?.plan.waiting ?? [])] : [];
   const waits = all.filter(({ rule }) => isWaitRule(rule));
-  const pausedUntilMs =
-    pause && Date.parse(pause.until) > now.getTime() ? Date.parse(pause.until) : undefined;
+  const pause = activePause(facts, now.getTime());
+  const pausedUntilMs = pause && Date.parse(pause.until);
   return {
     repair_in_progress: [
       'Whether the local member is being replaced.',
