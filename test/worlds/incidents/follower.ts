@@ -27,6 +27,8 @@ export interface Goal {
   readonly fillIn: (command: string) => string;
   /** The operator cannot reach the hosts, and waits instead of failing on a task. */
   readonly postponesTasks?: boolean;
+  /** With two faults, the agents can change the first problem between `status` and its command, which is then refused. */
+  readonly expectsOvertakenAdvice?: boolean;
 }
 
 export interface FollowedAction {
@@ -72,7 +74,7 @@ export class ActionFollower {
     return status;
   }
 
-  /** Throws if a command that is still advised is refused, a task does not fit the fault, or three actions are not enough. */
+  /** Throws if a command is refused, a task does not fit the fault, or three actions are not enough. */
   async reach(goal: Goal): Promise<FollowedAction[]> {
     const followed: FollowedAction[] = [];
     const repairs = new Set(goal.repairs);
@@ -101,7 +103,7 @@ export class ActionFollower {
       this.log(`follows: ${action.text}`);
       let output = '';
       if (repair === undefined) {
-        const printed = await this.runAdvice(problem, goal.fillIn(action.command!));
+        const printed = await this.runAdvice(goal, problem, goal.fillIn(action.command!));
         if (printed === undefined) continue;
         output = printed;
       } else {
@@ -118,13 +120,13 @@ export class ActionFollower {
   }
 
   /** Returns undefined if the command was refused because the agents have changed the situation since `status`. */
-  private async runAdvice(problem: Problem, command: string): Promise<string | undefined> {
+  private async runAdvice(goal: Goal, problem: Problem, command: string): Promise<string | undefined> {
     try {
       return await this.paste(command);
     } catch (error) {
-      if (!(error instanceof RefusedCommand)) throw error;
+      if (!goal.expectsOvertakenAdvice || !(error instanceof RefusedCommand)) throw error;
       const [first] = (await this.status()).problems;
-      if (first?.action.text === problem.action.text) throw error;
+      if (first?.id === problem.id || first?.action.text === problem.action.text) throw error;
       this.log(`refused, because the situation has changed: ${command}`);
       return undefined;
     }

@@ -46,6 +46,7 @@ export class PairOperator {
     const followed = await this.follower.reach({
       ...goal,
       repairs: [this.useCurrentState],
+      expectsOvertakenAdvice: true,
       fillIn: (command) => command.replace('restore --resume', `$& ${this.resumeFlags}`),
     });
     return followed.map(({ action }) => action.command ?? action.text);
