@@ -347,6 +347,8 @@ test('a stop with no grace period requests the kill before systemd can send SIGT
 
 test('a restart kills the process without stopping the unit, so that systemd restarts it', async () => {
   const child = spawn('/bin/sleep', ['60']);
+  // A zombie counts as exited, so the restart can return before Node.js has read the signal.
+  const signal = new Promise((resolve) => child.once('exit', (_code, name) => resolve(name)));
   const verbs: string[] = [];
   const services = systemdServices({
     async systemctl(args) {
@@ -356,10 +358,10 @@ test('a restart kills the process without stopping the unit, so that systemd res
     },
   });
   await services.restart();
-  expect(child.signalCode).toBe('SIGKILL');
   expect(verbs).toEqual(['show', 'reset-failed', 'show', 'kill']);
   await services.restart();
   expect(verbs.slice(4), 'no kill once the process has exited').toEqual(['show']);
+  expect(await signal).toBe('SIGKILL');
 });
 
 test('logTail returns the end of the journal within the size limit', async () => {
