@@ -185,7 +185,7 @@ overrides:
   '@grpc/grpc-js': ^1.14.4
   node-forge: ^2.0.0
   protobufjs: ^7.5.5
-  systeminformation: ^6.8.3
+  systeminformation: ^6.10.0
   ws: ^8.23.4
 
 patchedDependencies:
@@ -346,8 +346,8 @@ importers:
         specifier: ^10.4.0
         version: 10.4.0
       systeminformation:
-        specifier: ^6.8.3
-        version: 6.8.3
+        specifier: ^6.10.0
+        version: 6.10.0
       ws:
         specifier: ^8.23.4
         version: 8.23.4
@@ -1842,8 +1842,8 @@ packages:
     resolution: {integrity: sha512-1tB5mhVo7U+ETBKNf92xT4hrQa3pm0MZ0PQvuDnWgAAGHDsfp4lPSpiS6psrSiet87wyGPh9ft6wmhOMQ0hDiw==}
     engines: {node: '>=14.16'}
 
-  systeminformation@6.8.3:
-    resolution: {integrity: sha512-Gqb0VwY2KcB+TNjVPLe8GTLfp3QJVEe+ZlsEStPWPgku0HqaoIP/2ewEA2tyNMM7gY8mN6QICRwQem/QmnVmmw==}
+  systeminformation@6.10.0:
+    resolution: {integrity: sha512-u8YmXkEmfgKs51TEYB5WCAzxBrk9XFCJbPuGmumK32/DPaQcv+KDZF3QAiTGpT10GcZny+7QOmx7HQoK7eiu2g==}
     engines: {node: '>=20.0.0'}
     os: [darwin, linux, win32, freebsd, openbsd, netbsd, sunos, android]
     hasBin: true
@@ -3102,7 +3102,7 @@ snapshots:
 
   strip-json-comments@5.0.3: {}
 
-  systeminformation@6.8.3: {}
+  systeminformation@6.10.0: {}
 
   tar-stream@3.3.0(bare-buffer@3.7.5):
     dependencies:

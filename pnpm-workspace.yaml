@@ -18,7 +18,7 @@ overrides:
   "@grpc/grpc-js": ^1.14.4
   node-forge: ^2.0.0
   protobufjs: ^7.5.5
-  systeminformation: ^6.8.3
+  systeminformation: ^6.10.0
   ws: ^8.23.4
 
 # grpc-js sends an IP address as the TLS server name, which RFC 6066 forbids and Node.js 26 rejects. With the patch it sends
