@@ -3,7 +3,7 @@
  * connections. The server side is in etcd-service.ts.
  */
 import { type Alarm, type EtcdAdmin, EtcdError, type Member } from '@etcd-agent/etcd';
-import type { EtcdRefusal } from './etcd-apply.js';
+import { type EtcdRefusal, refusedResult } from './etcd-apply.js';
 import type { SimEtcd } from './etcd-process.js';
 import * as service from './etcd-service.js';
 import type { EtcdWorld } from './etcd-world.js';
@@ -23,6 +23,16 @@ export interface SimClientOptions {
 export interface SimAdmin extends EtcdAdmin {
   /** Writes a value that uses `bytes` of the database. */
   putLarge(key: string, value: string, bytes: number): Promise<void>;
+}
+
+/** A running etcd gives up on a proposal, however long the client would wait. A suspended one cannot. */
+function withServerTimeout<T>(run: service.EtcdCallHandler<T>): service.EtcdCallHandler<T> {
+  return (server, reply, untilMs) => {
+    server.world.clock.quietlyAfter(serverMsMax, () =>
+      server.whenActive(() => reply(refusedResult('deadline', 'etcdserver: request timed out'))),
+    );
+    run(server, reply, untilMs);
+  };
 }
 
 export function simulatedAdmin(world: EtcdWorld, connection: SimClientOptions): SimAdmin {
@@ -101,7 +111,7 @@ export function simulatedAdmin(world: EtcdWorld, connection: SimClientOptions): 
       call(service.propose({ kind: 'put', key, value, bytes }, () => undefined)),
     compact: (revision, deadlineMs) =>
       call(
-        service.propose({ kind: 'compact', revision: Number(revision) }, () => undefined),
+        withServerTimeout(service.propose({ kind: 'compact', revision: Number(revision) }, () => undefined)),
         deadlineMs,
       ),
     defragment: (deadlineMs) => call(service.defragment, deadlineMs),

@@ -50,6 +50,15 @@ describe('a simulated cluster', () => {
     expect(await cluster.kindOf(dead[0]!.admin.status())).toBe('unreachable');
   });
 
+  it("times out a compaction without quorum long before the client's deadline", async () => {
+    const cluster = await ModelCluster.started('compaction without quorum');
+    const [left, ...dead] = cluster.members as [ModelMember, ModelMember, ModelMember];
+    for (const member of dead) member.kill();
+    const startedMs = cluster.clock.nowMs;
+    expect(await cluster.kindOf(left.admin.compact('1', 20_000))).toBe('deadline');
+    expect(cluster.clock.nowMs - startedMs).toBeLessThan(8_000);
+  });
+
   it('serves no client after a restart without a quorum', async () => {
     const cluster = await ModelCluster.started('restart without quorum');
     for (const member of cluster.members) member.kill();
