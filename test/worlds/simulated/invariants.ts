@@ -432,7 +432,8 @@ export class SafetyInvariants {
     // Until it has joined a quorum, a rolled-back member must be stopped as soon as an agent knows.
     const isRecalled = this.#startedBehind.has(node) && !running.ready;
     // New settings may be what restores the quorum, so an operator can restart a member that does not serve.
-    const truth = memberId === undefined ? undefined : this.#truthOf(memberId);
+    // The spec names the cluster, because an etcd that is still starting has no member ID.
+    const truth = this.#truths.get(spec?.cluster.clusterId ?? '');
     const isRescued =
       cluster.host(node).isRepairingOnRequest && truth !== undefined && this.#recentlyLackedQuorum(truth);
     if (
