@@ -154,7 +154,9 @@ export async function verifyAcknowledgedWrites(
   for (const [key, value] of writers.acknowledged) {
     let found = await read(key);
     if (found instanceof Error) {
-      // The leader may have changed.
+      // The leader may have changed. A cluster of one or two members also pauses for a routine defragmentation.
+      const isServing = () => !cluster.etcd.running().some(({ defragmenting }) => defragmenting);
+      await cluster.clock.runUntilDone(isServing, cluster.clock.nowMs + 60_000);
       admin.close();
       admin = await connect();
       found = await read(key);
