@@ -1,5 +1,5 @@
 /** Tests which package `coordinator install` gives each host, with a mock ssh that reports the hosts' systems. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 import { expectExit, type TestCluster, testCluster } from '../support/index.js';
@@ -109,6 +109,19 @@ test('a truncated package is blamed on the file, not on the host', async () => {
   const outcome = await install('debian-arm64', '--package', packageFile('etcd-agent_0.2.0-1_arm64.deb'));
   expectExit(outcome, 1);
   expect(errorOf(outcome.stdout).next).toContain('damaged --package file');
+});
+
+test("an installation never removes another state directory's upload, which may be in use", async () => {
+  const copy = join(cluster.dir, 'copy');
+  cpSync(cluster.stateDir, copy, { recursive: true });
+  const file = packageFile('etcd-agent-0.2.0-1.x86_64.rpm');
+  const tagOf = async (...options: string[]) => {
+    const { stdout } = await install('el8', '--dry-run', '--package', file, ...options);
+    return /etcd-agent-install\.(\w+)\./.exec(stdout)![1];
+  };
+  const own = await tagOf();
+  expect(await tagOf()).toBe(own);
+  expect(await tagOf('--state', copy)).not.toBe(own);
 });
 
 function install(system: string, ...words: string[]) {

@@ -36,7 +36,7 @@ export interface HostSshCalls {
 }
 
 /**
- * Builds the ssh commands for one host. `tag` identifies this cluster's temporary directories, so that
+ * Builds the ssh commands for one host. `tag` identifies this state directory's uploads, so that
  * leftovers from earlier runs can be removed. Set `sudo` if the ssh user is not root.
  */
 export function buildHostSshCalls(

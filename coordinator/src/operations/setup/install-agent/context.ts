@@ -19,7 +19,7 @@ export interface AgentInstallContext {
   /** If true, `source` is ignored and the hosts keep the agent package that they already have. */
   readonly keepsPackage?: boolean;
   readonly replacesCoordinator?: boolean;
-  /** A tag in the names of the temporary directories on a host. It identifies the cluster that they belong to. */
+  /** A tag in the names of the temporary directories on a host. It identifies the state directory, whose lock proves that older ones are unused. */
   readonly tag: string;
   readonly bootstrapped: boolean;
   readonly reach: NodeConnectOptions;

@@ -1,6 +1,7 @@
 /** Installs the agent on several hosts over ssh. A failure on one host does not stop the others. */
 
 import { createHash } from 'node:crypto';
+import { hostname } from 'node:os';
 import type { CommandContext } from '../../../base/context.js';
 import type { Failure } from '../../../base/failure.js';
 import { mapInParallel } from '../../../base/in-parallel.js';
@@ -139,7 +140,10 @@ async function contextOf(
   return {
     ...given,
     cluster,
-    tag: createHash('sha256').update(authority.certificate).digest('hex').slice(0, 12),
+    tag: createHash('sha256')
+      .update(`${authority.certificate}${hostname()}:${state.path}`)
+      .digest('hex')
+      .slice(0, 12),
     bootstrapped: record?.completedAt !== undefined && record.resetting === undefined,
     reach: { state, cluster: topology.name, credentials, mayEnrol: true },
     report: () => {},

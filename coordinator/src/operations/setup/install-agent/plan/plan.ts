@@ -198,7 +198,7 @@ function packageSteps(probe: HostProbe, { source }: DesiredHostState): Part {
   if (order === 0) return keptOnly([`etcd-agent ${before}`]);
   if (order > 0) {
     return refuse(`the host has etcd-agent ${before}, which is newer than ${file.version}`, {
-      next: "use the newer package: an older agent may be unable to read a newer agent's state directory",
+      next: 'use the newer package; to roll back, follow "How to roll back" in the newer release\'s CHANGELOG.md',
     });
   }
   return {
