@@ -137,9 +137,14 @@ export class MaintenanceInvariants {
   }
 
   #checkHandOver(node: string): void {
+    // No follower can queue while this agent is suspended, and the leader's wait for them is limited.
+    if (this.#was(`silent ${node}`, 2 * staleMsMax)) return;
+    // During an alarm, an agent also acts for a leader whose own agent is unreachable.
+    const leader = this.#cluster!.etcd.leadingNode() ?? node;
     const skipped = this.#running().find(
       (each) =>
         each.node !== node &&
+        each.node !== leader &&
         !this.#attempted.has(each.node) &&
         !this.#was(`notDue ${each.node}`, 2 * staleMsMax),
     );
