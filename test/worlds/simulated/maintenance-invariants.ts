@@ -161,7 +161,8 @@ export class MaintenanceInvariants {
     this.#offline.set(node, this.#cluster!.host(node).agent);
     this.#requesters.set(node, node);
     this.#lastMs.set(`defragments ${node}`, this.#cluster!.clock.nowMs);
-    this.#checkExclusion(node);
+    // The member has been down since before its agent was suspended, and during an alarm the others continue without it.
+    if (!this.#passesForHung(node)) this.#checkExclusion(node);
   }
 
   #isOffline(node: string): boolean {

@@ -17,6 +17,8 @@ import { SimWriters } from './sim-writers.js';
 const minuteMs = 60_000;
 /** Allows for several of the slowest defragmentations on each member, and for the backoff after failed ones. */
 const progressMsMax = 40 * minuteMs;
+/** The backoff after this many failed defragmentations still ends within `progressMsMax`. */
+const overrunsMax = 4;
 /** How long the agents are watched while there is nothing useful for them to do. */
 const idleMs = 4 * minuteMs;
 /** Each agent may compact, transfer leadership, defragment and disarm once or twice before it gives up. */
@@ -32,13 +34,12 @@ export async function runMaintenance(
   const invariants = new SafetyInvariants();
   const maintenance = new MaintenanceInvariants(schedule, invariants);
   const agentFaults = new AgentFaultInjector(schedule, chance.stream('danger'), () => invariants.observe());
-  const durations = chance.stream('defragmentation');
   const cluster = await SimCluster.start({
     ...schedule,
     ...planted,
     chance,
     quotaBytes,
-    defragmentMs: () => schedule.defragmentMsMax * durations.between(0.1, 1),
+    defragmentMs: defragmentationTimes(schedule, chance),
     observer: { ...invariants.observer, ...maintenance.observer },
     onAction: (node, action) => {
       invariants.onAction(node, action);
@@ -61,6 +62,16 @@ export async function runMaintenance(
   writers.end();
   const { breaches, acts } = invariants;
   return { seed, breaches, log: cluster.log.text(), simulatedMs: cluster.clock.nowMs, acts };
+}
+
+/** Only some attempts outlast the agents' timeout. A disk that is always too slow needs an operator, as the manual says. */
+function defragmentationTimes({ defragmentMsMax }: MaintenanceSchedule, chance: SimChance): () => number {
+  const durations = chance.stream('defragmentation');
+  let overruns = 0;
+  return () => {
+    const ms = defragmentMsMax * durations.between(0.1, 1);
+    return ms > minuteMs && ++overruns > overrunsMax ? minuteMs / 2 : ms;
+  };
 }
 
 class MaintenanceRun {
