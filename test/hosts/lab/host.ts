@@ -86,6 +86,12 @@ interface Running {
   readonly firstPid: number;
 }
 
+/** The official Node.js 26 needs libatomic. The images omit it, to prove that the packages do not. */
+function nodeLibraries(): string[] {
+  const { sharedObjects } = process.report.getReport() as { sharedObjects: string[] };
+  return sharedObjects.filter((path) => path.endsWith('/libatomic.so.1'));
+}
+
 export class LabHost {
   address: string;
   /** Whether the units in dependents.ts were started, and the test has done nothing since that would stop them. */
@@ -312,6 +318,7 @@ export class LabHost {
         ? []
         : [
             `--bind-ro=${process.execPath}:${nodeInHost}`,
+            ...nodeLibraries().map((path) => `--bind-ro=${path}:/usr/lib/libatomic.so.1`),
             `--bind-ro=${checkoutDir}:${checkoutInHost}:norbind`,
           ]),
       '--resolv-conf=off',
