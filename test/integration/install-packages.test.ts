@@ -111,7 +111,7 @@ test('a truncated package is blamed on the file, not on the host', async () => {
   expect(errorOf(outcome.stdout).next).toContain('damaged --package file');
 });
 
-test("an installation never removes another state directory's upload, which may be in use", async () => {
+test('each state directory has its own tag, which selects the earlier uploads that it removes', async () => {
   const copy = join(cluster.dir, 'copy');
   cpSync(cluster.stateDir, copy, { recursive: true });
   const file = packageFile('etcd-agent-0.2.0-1.x86_64.rpm');

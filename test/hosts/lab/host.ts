@@ -88,8 +88,8 @@ interface Running {
 
 /** The official Node.js 26 needs libatomic. The images omit it, to prove that the packages do not. */
 function nodeLibraries(): string[] {
-  const { sharedObjects } = process.report.getReport() as { sharedObjects: string[] };
-  return sharedObjects.filter((path) => path.endsWith('/libatomic.so.1'));
+  const loaded = /\/\S+\/libatomic\.so\S*/.exec(readFileSync('/proc/self/maps', 'utf8'));
+  return loaded === null ? [] : [loaded[0]];
 }
 
 export class LabHost {
