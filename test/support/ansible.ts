@@ -5,11 +5,13 @@ import { repoRoot, runProgram } from './programs.js';
 
 const environment = join(repoRoot, '.cache', 'ansible');
 export const ansiblePlaybook = join(environment, 'bin', 'ansible-playbook');
+/** pip selects the newest release that supports the machine's Python: 2.22 for Python 3.15, and 2.19 for Debian 12's. */
+const requirement = 'ansible-core>=2.19,<2.23';
 
 export async function installAnsible(): Promise<void> {
   const env = process.env as Record<string, string>;
   await must('python3', ['-m', 'venv', environment], env);
-  await must(join(environment, 'bin', 'pip'), ['install', '--quiet', 'ansible-core~=2.19.0'], env);
+  await must(join(environment, 'bin', 'pip'), ['install', '--quiet', requirement], env);
 }
 
 /** Runs the tasks and returns how many of them changed something. Ansible's own files are written to `dir`. */

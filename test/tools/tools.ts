@@ -31,7 +31,7 @@ interface Installable {
 }
 
 export const installableTools = {
-  ansible: { files: [ansiblePlaybook], requires: 'Python 3.11 with venv', install: installAnsible },
+  ansible: { files: [ansiblePlaybook], requires: 'Python 3.11 or later, with venv', install: installAnsible },
   chromium: {
     files: [chromiumBinary()],
     requires: 'apt and a Debian mirror',
