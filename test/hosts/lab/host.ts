@@ -34,6 +34,8 @@ import type { DebianRelease } from './root-file-system.js';
 const bootMsMax = 180_000;
 /** A rolling reboot reaches the last host only after the others are back. */
 const shutDownMsMax = 480_000;
+/** With `--keep-unit`, systemd-nspawn exits with this code when the host reboots. */
+const rebootExitCode = 133;
 
 /** These units cost CPU time at every boot, and do not affect etcd or the agent. */
 const maskedUnits = ['console-getty', 'e2scrub_reap', 'ldconfig', 'systemd-journal-catalog-update'];
@@ -263,7 +265,10 @@ export class LabHost {
 
   /** Boots the host again after it has started a reboot, which makes systemd-nspawn exit. */
   async completeReboot(offMs = 0): Promise<void> {
+    const { nspawn } = this.mustRun();
     await this.waitForPowerOff();
+    // After a failed test, the lab cuts the power while this still waits.
+    if (nspawn.exitCode !== rebootExitCode) throw new Error(`${this.name} stopped without a reboot`);
     await new Promise((resolve) => setTimeout(resolve, offMs));
     await this.boot();
   }
