@@ -53,7 +53,7 @@ export async function checkHandler(
     ]),
     exit,
     notes: [
-      `${count('ok')} ok, ${count('warn')} warnings, ${count('fail')} failed`,
+      `${count('ok')} ok, ${count('warn')} warning${count('warn') === 1 ? '' : 's'}, ${count('fail')} failed`,
       ...preflightNextSteps(findings.filter((finding) => !isDiagnosed(finding))),
       ...(exit === 'ok' && !isRunning ? [nextStep(`${coordinator()} bootstrap`)] : []),
     ],
