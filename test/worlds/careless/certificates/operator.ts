@@ -68,8 +68,9 @@ export class CertificateOperator {
     const before = inspector.configuration();
     const runAndSettle = async () => {
       const result = await this.logged(args, start);
-      // Members and the operator may distrust each other until an interrupted `--stolen` is resumed.
-      if (!args.includes('--stolen') || this.stage === undefined) await inspector.settle();
+      // Once `--stolen` replaces certificates, members and the operator may distrust each other until it is resumed.
+      const mayDistrust = args.includes('--stolen') && this.stage !== undefined && this.stage !== 'trusting';
+      if (!mayDistrust) await inspector.settle();
       return result;
     };
     const checked = () =>
