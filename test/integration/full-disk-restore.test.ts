@@ -3,8 +3,8 @@
  * either finish without harm, or ask for an amount that is then enough. The tests run in order.
  */
 import { execFileSync } from 'node:child_process';
-import { readdirSync, rmSync, statfsSync, statSync, truncateSync } from 'node:fs';
-import { appendFile, writeFile } from 'node:fs/promises';
+import { readdirSync, rmSync, statfsSync } from 'node:fs';
+import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { expectPrinted } from '../support/expectations.js';
@@ -24,7 +24,6 @@ import {
 import { wipeDataDir } from '../worlds/loopback/faults.js';
 
 const mebibyte = 1024 ** 2;
-const segmentBytes = 16 * mebibyte;
 const confirmed = ['--yes', '--confirm', 'test'];
 let cluster: TestCluster;
 let saved: string;
@@ -48,40 +47,33 @@ function leaveFree(node: TestNode, bytes: number): void {
   if (excess > 0) execFileSync('fallocate', ['-l', String(excess), filler]);
 }
 
-/** Unlike `leaveFree`, this does not depend on what the neighbor uses at the moment. */
-function freeUp(node: TestNode, bytes: number): void {
-  const filler = join(node.dir, 'filler');
-  const size = statSync(filler, { throwIfNoEntry: false })?.size;
-  if (size !== undefined) truncateSync(filler, Math.max(0, Math.floor(size - bytes)));
-}
-
-/** Stands for PostgreSQL: it needs a new 16 MiB file now and then, and its log grows. */
+/**
+ * Stands for PostgreSQL: its log grows, and it may need a new 16 MiB file at any time. It does not create that file,
+ * because no plan can foresee free space that jumps across a threshold after it was measured.
+ */
 async function runNeighbor(node: TestNode, signal: AbortSignal): Promise<void> {
-  const segment = Buffer.alloc(segmentBytes);
+  const line = Buffer.alloc(1_600);
   while (!signal.aborted) {
-    await writeFile(join(node.dir, 'segment'), segment).catch((error) => neighborErrors.push(error));
-    await appendFile(join(node.dir, 'log'), segment.subarray(0, 16_384)).catch((error) =>
-      neighborErrors.push(error),
-    );
-    await writeFile(join(node.dir, 'segment'), '').catch((error) => neighborErrors.push(error));
-    await sleep(1_000);
+    const { freeBytes } = spaceOf(node);
+    if (freeBytes < 16 * mebibyte) neighborErrors.push(`only ${freeBytes} bytes are free on ${node.name}`);
+    await appendFile(join(node.dir, 'log'), line).catch((error) => neighborErrors.push(error));
+    await sleep(100);
   }
 }
 
 /** If the command asks for disk space, frees exactly that amount, after which it must succeed. */
 async function runWithAdvisedSpace(...args: string[]): Promise<ProgramOutcome> {
   const first = await run(...args);
-  if (first.code === 0) {
-    // Only an advised amount has a margin. This attempt may have fit barely, between two of the neighbor's segments.
-    for (const node of cluster.nodes) freeUp(node, segmentBytes + mebibyte);
-    return first;
-  }
+  if (first.code === 0) return first;
   const bytesOf = (number: string, unit: string) => Number(number) * (unit === 'GiB' ? 1024 : 1) * mebibyte;
   const amounts = [...first.stderr.matchAll(/free up disk space on (\w+): at least ([\d.]+) (MiB|GiB)/g)];
   const total = /free up disk space until ([\d.]+) (MiB|GiB) is free/.exec(first.stderr);
   expect(amounts.length > 0 || total !== null, printed(first)).toBe(true);
   expect(workingFiles()).toEqual([]);
-  for (const [, name, number, unit] of amounts) freeUp(cluster.node(name!), bytesOf(number!, unit!));
+  for (const [, name, number, unit] of amounts) {
+    const node = cluster.node(name!);
+    leaveFree(node, spaceOf(node).freeBytes + bytesOf(number!, unit!));
+  }
   if (total !== null) for (const node of cluster.nodes) leaveFree(node, bytesOf(total[1]!, total[2]!));
   const second = await run(...args);
   expectExit(second, 0);
