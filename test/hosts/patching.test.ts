@@ -11,9 +11,9 @@ import { ManualPage } from '../support/manual/page.js';
 import { needs } from '../tools/needs.js';
 import { HostsWorld } from '../worlds/hosts/hosts-world.js';
 import { listedOutages } from '../worlds/hosts/listed-outages.js';
+import { pauseHost } from '../worlds/hosts/outage-faults.js';
 import { type Alerting, startAlerting } from './lab/alerting.js';
 import { findGaps } from './lab/application.js';
-import { whileFrozen } from './lab/cgroups.js';
 import { mustRun } from './lab/commands.js';
 import { agentFromPackage, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
@@ -211,7 +211,7 @@ function defineTests(lab: Lab): void {
   });
 
   test('after two hosts were frozen for 40 s, one message and one page name the outage', async () => {
-    await Promise.all([etcd1, etcd2].map((host) => whileFrozen(host.name, () => sleep(40_000))));
+    await Promise.all([etcd1, etcd2].map((host) => pauseHost(host, 40_000)));
     await expect.poll(pages, patiently).toContain('EtcdClusterOutage');
     const outages = messages().filter(({ event }) => event === 'clusterOutage');
     expect(outages).toMatchObject([

@@ -1,6 +1,8 @@
 /** One fault for each cause of an outage. Each applies to one member or to all, and ends by itself. */
+import { readFileSync } from 'node:fs';
 import type { OutageCause } from '@etcd-agent/protocol';
 import { whileFrozen } from '../../hosts/lab/cgroups.js';
+import { pollUntil } from '../../hosts/lab/commands.js';
 import type { LabHost } from '../../hosts/lab/host.js';
 import type { Lab } from '../../hosts/lab/lab.js';
 import { addAddress, removeAddress } from '../../hosts/lab/network.js';
@@ -25,6 +27,22 @@ export interface OutageFault {
 
 function onEach(act: (host: LabHost, forMs: number) => Promise<unknown>): OutageFault['run'] {
   return ({ hosts, forMs }) => Promise.all(hosts.map((host) => act(host, forMs)));
+}
+
+/** The number of the system call `epoll_pwait`, in which an idle event loop waits. */
+const epollWait = process.arch === 'arm64' ? 22 : 281;
+
+/** Freezes the host while its agent is idle, because a busy agent takes a pause for its own delay. */
+export async function pauseHost(host: LabHost, forMs: number): Promise<void> {
+  const syscallFile = host.runPath(`/proc/${await mainPid(host, 'etcd-agent')}/syscall`);
+  await pollUntil(`the agent on ${host.name} is idle`, 60_000, () =>
+    whileFrozen(host.name, async () => {
+      const syscall = readFileSync(syscallFile, 'utf8');
+      const [number, _queue, _events, _eventsMax, timeout] = syscall.split(' ').map(Number);
+      if (number !== epollWait || timeout === 0) return { notYet: syscall };
+      return { value: await sleep(forMs) };
+    }),
+  );
 }
 
 async function suspend(host: LabHost, unit: string, forMs: number): Promise<void> {
@@ -53,7 +71,7 @@ export const outageFaults = {
       host.sh(`systemctl stop etcd; sleep ${forMs / 1_000}; systemctl start etcd`),
     ),
   },
-  paused: { causes: ['paused'], run: onEach((host, forMs) => whileFrozen(host.name, () => sleep(forMs))) },
+  paused: { causes: ['paused'], run: onEach(pauseHost) },
   fsfreeze: {
     causes: ['disk'],
     run: ({ disks, forMs }) => Promise.all(disks.map((disk) => disk.whileFrozen(() => sleep(forMs)))),
