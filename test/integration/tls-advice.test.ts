@@ -117,7 +117,9 @@ test('a host that was away for a CA rotation, or only for its --finish step, is 
   for (const command of [['state', 'import', ...encryptedExportArgs], ['status']]) {
     const outcome = await cluster.coordinator(command, { stateDir });
     expect(/next: .*/.exec(output(outcome))?.[0]).toContain('after the CA change');
-    expect(output(outcome)).not.toMatch(/NO QUORUM| recover\b| token |state refresh/);
+    expect(output(outcome)).not.toMatch(/NO QUORUM| recover\b| token /);
+    // The agents reject this directory, so only a bucket can refresh it.
+    expect(output(outcome).match(/.*state refresh.*/g)).toEqual([expect.stringContaining('to a bucket: ')]);
   }
 
   for (const command of [

@@ -206,7 +206,7 @@ export const refusalAdvice = {
   stateCaOutdated: () => ({
     cause:
       'the CAs were rotated or renewed from another copy of this state directory, and the agents no longer accept this one',
-    next: `use the state directory in which the CAs were changed, or an export made after the CA change: coordinator --state NEWDIR state import FILE\nif the cluster has a recovery file: ${coordinator()} state refresh\n${noStateExportAdvice}`,
+    next: `use the state directory in which the CAs were changed, or an export made after the CA change: coordinator --state NEWDIR state import FILE\nif the state is backed up to a bucket: ${coordinator()} state refresh\n${noStateExportAdvice}`,
   }),
   stateFileUnusable: () => ({ next: `restore the state directory from a backup, or ${importStateAdvice}` }),
   noSuchNode: ({ subcommand, nodes }: { subcommand: string; nodes: readonly string[] }) => ({
