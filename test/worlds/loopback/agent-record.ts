@@ -1,5 +1,5 @@
 /** Reads an agent's healing records: its events, the journal of the current repair and the repair history. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type AgentEvent, outageReportRule } from '@etcd-agent/protocol';
 import type { TestNode } from '../../support/index.js';
@@ -77,4 +77,14 @@ export function listQuarantinedDirs(node: TestNode): string[] {
 export function isRecordedAsServing(node: TestNode): boolean {
   const { servedMs, open } = JSON.parse(node.read('agent', 'outages.json') ?? '{}');
   return servedMs !== undefined && open.length === 0;
+}
+
+/**
+ * Whether the agent has recorded the member's current database as independent. The ID is not enough: a new member starts
+ * with an empty database of its own, whose record remains for a few seconds after the leader's copy has replaced it.
+ */
+export function hasVote(node: TestNode, memberId: string): boolean {
+  const mark = JSON.parse(node.read('agent', 'independence.json') ?? '{}');
+  const database = statSync(join(node.dataDir, 'member', 'snap', 'db'), { throwIfNoEntry: false });
+  return mark.memberId === memberId && mark.file.startsWith(`${database?.ino} `);
 }

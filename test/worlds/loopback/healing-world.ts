@@ -17,6 +17,7 @@ import {
 } from '../../support/index.js';
 import {
   eventLines,
+  hasVote,
   latestEventSequence,
   listQuarantinedDirs,
   readPastRepairs,
@@ -228,8 +229,9 @@ export class HealingWorld {
   async waitForVotes(): Promise<void> {
     for (const node of this.nodes) {
       const id = await this.memberId(node);
-      const hasVote = () => node.read('agent', 'independence.json')?.includes(id);
-      await this.withEventsOnFailure(waitFor(`${node.name} to have a vote`, hasVote, 180_000, healthPollMs));
+      await this.withEventsOnFailure(
+        waitFor(`${node.name} to have a vote`, () => hasVote(node, id), 180_000, healthPollMs),
+      );
     }
   }
 
