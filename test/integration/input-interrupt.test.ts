@@ -25,6 +25,11 @@ async function interruptAt(running: RunningProgram, line: RegExp, afterMs = 0): 
   return outcome;
 }
 
+/** A signal that arrives during the exit, after the result was printed, finds no handler and ends the process. */
+function hasFinished({ code, signal, stdout }: ProgramOutcome): boolean {
+  return code === 0 || (signal === 'SIGINT' && stdout !== '');
+}
+
 function expectInterrupted(outcome: ProgramOutcome): void {
   expect(outcome.code, describeOutcome(outcome)).toBe(130);
   expect(outcome.stdout).toBe('');
@@ -66,7 +71,7 @@ describe('Ctrl-C during a bootstrap', () => {
     const running = cluster.startCoordinator(['bootstrap', '--yes']);
     const outcome = await interruptAt(running, from(stage), afterMs);
     // The last stage may finish before the signal arrives.
-    if (stage === stages.at(-1) && outcome.code === 0) return;
+    if (stage === stages.at(-1) && hasFinished(outcome)) return;
     expectInterrupted(outcome);
   });
 
@@ -91,7 +96,7 @@ describe('Ctrl-C during a check', () => {
     const interruptCheck = () => interruptAt(cluster.startCoordinator(['check']), /^Check \.\.\.$/, 30);
     let interrupted = await interruptCheck();
     // The check may finish before the signal arrives, but not five times in a row.
-    for (let retry = 1; retry <= 4 && interrupted.code === 0; retry += 1)
+    for (let retry = 1; retry <= 4 && hasFinished(interrupted); retry += 1)
       interrupted = await interruptCheck();
     expectInterrupted(interrupted);
     const outcome = await cluster.coordinator(['check']);
@@ -110,7 +115,7 @@ describe('Ctrl-C during init', () => {
         afterMs,
       );
       // The command may finish before the signal arrives.
-      if (outcome.code !== 0) {
+      if (!hasFinished(outcome)) {
         expectInterrupted(outcome);
         expect(existsSync(join(cluster.stateDir, 'cluster.yaml'))).toBe(false);
         await cluster.must(['init', '-f', cluster.topologyFile]);
@@ -129,7 +134,7 @@ describe('Ctrl-C during init', () => {
     });
     const outcome = await running.ended;
     watcher.close();
-    expect(outcome.code, describeOutcome(outcome)).toBe(0);
+    expect(hasFinished(outcome), describeOutcome(outcome)).toBe(true);
     expect(outcome.stdout).toMatch(/ initialized in /);
   });
 });
