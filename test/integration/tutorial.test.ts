@@ -16,7 +16,10 @@ test('the playground tutorial repairs a member, undoes a delete and prints what 
   };
   const asShown = (printed: string) => printed.replaceAll(dir, '/tmp/playground');
   const steps = new ManualPage('docs/tutorials/playground.md', { values, asShown }).steps();
-  const script = `cd '${repoRoot}'; exec 2>&1\n${steps.map(({ text }) => text).join('echo END-OF-BLOCK\n')}`;
+  const blocks = steps.map(({ text }) => text);
+  // A reader takes longer than the agents' first sample of the revision. An earlier write has no time in the log.
+  blocks[0] += `for node in etcd0 etcd1 etcd2; do until [ -s '${dir}'/$node/agent/timeline/*.txt ]; do sleep 0.1; done; done\n`;
+  const script = `cd '${repoRoot}'; exec 2>&1\n${blocks.join('echo END-OF-BLOCK\n')}`;
   // The PATH includes node, but neither etcdctl nor this checkout.
   const env = {
     COORDINATOR_CHECKOUT: repoRoot,
