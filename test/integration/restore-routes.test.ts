@@ -259,6 +259,7 @@ describe.runIf(needs('s3'))('the routes that replace the data', () => {
       expectExit(outcome, 0, '/service/db/ uses the target', 'stop kube-controller-manager');
     },
     async 'an address change'(context) {
+      await writeApplicationKeys('pg1');
       const stderr = await interruptAndResume(await loseAddresses(cluster, context), 'an address change');
       expect(stderr).not.toMatch(/Download|sending through this host/);
     },
