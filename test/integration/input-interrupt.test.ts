@@ -125,7 +125,7 @@ describe('Ctrl-C during init', () => {
     },
   );
 
-  it('is ignored once the state directory is fully written, so init exits 0', async () => {
+  it('is ignored once the state directory is fully written, so init finishes', async () => {
     const cluster = await testCluster({ nodes: 1 });
     mkdirSync(cluster.stateDir, { mode: 0o700 });
     const running = cluster.startCoordinator(['init', '-f', cluster.topologyFile]);
