@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { clientCertificateName } from '@etcd-agent/protocol';
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { localDisk } from '../../../base/local-disk.js';
 import { readAuthRecord } from '../../../cluster/auth/auth-drift.js';
 import { unfinishedMigration } from '../../../store/state/migration-record.js';
@@ -71,6 +71,8 @@ async function setUp(options: Partial<MigrateRequest> = {}) {
     ...options,
   };
   const change = new MigrateChange(context, request);
+  // Node.js throws an uncaught exception when it garbage-collects the open download, possibly during another file.
+  onTestFinished(() => change.close());
   return {
     ...world,
     source,
