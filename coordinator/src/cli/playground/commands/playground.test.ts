@@ -29,7 +29,7 @@ it.skipIf(process.platform !== 'linux').each([
   if (existed) await create();
   vi.spyOn(suggestedCommandsModule, 'setStateFlag').mockReturnValue();
   vi.spyOn(interruptionModule, 'waitUntilSettled').mockResolvedValue();
-  vi.spyOn(etcdBinaryModule, 'findEtcdBinary').mockReturnValue('etcd');
+  vi.spyOn(etcdBinaryModule, 'findTrustedEtcd').mockResolvedValue('etcd');
   vi.spyOn(interruptionModule, 'trapInterruptSignals').mockReturnValue({
     signal: AbortSignal.abort(),
     happened: new Promise(() => {}),
