@@ -3,6 +3,7 @@
  * printing directly.
  */
 import type { OutputNote } from './advice/next-step.js';
+import { warning } from './advice/warning.js';
 import type { ExitCodeName } from './failure.js';
 
 export const apiVersion = 'etcd-agent/v1';
@@ -18,6 +19,21 @@ export interface CommandView {
   readonly exit?: ExitCodeName;
   /** Notes and suggested commands to print to stderr. They are not included in the JSON or YAML output. */
   readonly notes?: readonly OutputNote[];
+}
+
+/**
+ * Reports the parts of its purpose that a command has left undone, and replaces exit code 0 with 3.
+ *
+ * @param unmet one sentence for each part; the view's notes should name the command that completes it
+ */
+export function withUnmet(view: CommandView, unmet: readonly string[]): CommandView {
+  if (unmet.length === 0) return view;
+  const { exit = 'ok', notes = [] } = view;
+  return {
+    ...view,
+    exit: exit === 'ok' ? 'degraded' : exit,
+    notes: [...unmet.map((text) => warning('unmet', text)), ...notes],
+  };
 }
 
 export const outputFormats = ['table', 'json', 'yaml'] as const;
