@@ -1,7 +1,9 @@
 /** Tests an S3 destination from every agent, and the state credentials from the coordinator, before either is used. */
+
 import type { Bucket } from '@etcd-agent/offsite';
 import { isOffsiteError, stateBackupPrefix } from '@etcd-agent/offsite/formats';
 import type { S3DestinationCheck, S3Settings, UploadConfig } from '@etcd-agent/protocol';
+import type { Warning } from '../../base/advice/warning.js';
 import { Failure } from '../../base/failure.js';
 import { requireCapability } from '../../cluster/agents/plan/require-agents.js';
 import { agentFeatureLevels, queryAgents } from '../../cluster/agents/query-agents.js';
@@ -23,7 +25,7 @@ export async function checkBackupDestination(
   { name: cluster, snapshots }: Pick<Topology, 'name' | 'snapshots'>,
   config: UploadConfig,
   links: readonly NodeLink[],
-): Promise<string[]> {
+): Promise<Warning[]> {
   const connections = { links, failures: [] };
   const levels = await agentFeatureLevels(connections);
   requireCapability(levels, 'uploads', 'snapshots.s3');

@@ -2,6 +2,7 @@
 
 import { Fault, ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../base/advice/retry.js';
+import { type Warning, warning } from '../../base/advice/warning.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { queryAgents } from '../../cluster/agents/query-agents.js';
@@ -45,7 +46,7 @@ export async function requireUsableSnapshotDir(
   { progress }: Pick<CommandContext, 'progress'>,
   topology: Pick<Topology, 'snapshots'>,
   links: readonly NodeLink[],
-): Promise<string[]> {
+): Promise<Warning[]> {
   return progress.phase('Test the snapshot directory', async () => {
     const findings = await checkSnapshotDir(topology, links);
     const failed = findings.filter(({ result }) => result === 'fail');
@@ -59,8 +60,8 @@ export async function requireUsableSnapshotDir(
   });
 }
 
-export function snapshotDirWarnings(findings: readonly PreflightFinding[]): string[] {
-  return findings.map(
-    ({ node, message, next }) => `warning: ${node}: ${[message, next].filter(Boolean).join('; ')}`,
+export function snapshotDirWarnings(findings: readonly PreflightFinding[]): Warning[] {
+  return findings.map(({ node, message, next }) =>
+    warning('existing', `${node}: ${[message, next].filter(Boolean).join('; ')}`),
   );
 }

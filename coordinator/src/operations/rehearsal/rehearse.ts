@@ -2,10 +2,12 @@
  * Tests settings, addresses and binaries on the hosts before applying them to any member. The agents must be running,
  * but etcd can be down.
  */
+
 import { effectiveQuota, harmfulSettings, typicalValueBytes } from '@etcd-agent/etcd';
 import { formatBytes, ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { changeThenApplyAdvice, editTopologyAdvice } from '../../base/advice/refusals.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../base/advice/warning.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure, type Remedy } from '../../base/failure.js';
 import { requireTopologySupport } from '../../cluster/agents/plan/require-agents.js';
@@ -61,7 +63,7 @@ export async function rehearseTopology(
     replacesData = false,
     isUnmanaged = false,
   }: TopologyRehearsalOptions,
-): Promise<string[]> {
+): Promise<Warning[]> {
   const missing = connections.failures.filter(({ nodeAddress }) => nodes?.includes(nodeAddress.name));
   if (missing.length > 0) throw combineNodeFailures(missing);
   // The agent connections may still refer to the nodes' old addresses, so pair each connection with the address in the
@@ -95,7 +97,9 @@ export async function rehearseTopology(
     if (!isUnmanaged) await refuseUncertifiedSources(stateDir, topology, sources, lookups, securing);
     if (!replacesData) refuseOverQuota(databases, topology);
     if (inherited.length > 0)
-      return inherited.map((problem) => `warning: the change was not tested in advance because ${problem}`);
+      return inherited.map((problem) =>
+        warning('existing', `the change was not tested in advance because ${problem}`),
+      );
     const results = await runOnAllAgents(links, (link) => runTemporaryEtcd(link, topology, program));
     const problems = results.flatMap((result, at) =>
       result.problems.map((problem) => `${names[at]}: ${problem}`),
@@ -103,7 +107,7 @@ export async function rehearseTopology(
     refuse('the settings failed a test on a temporary etcd instance', problems, rehearsalFailedAdvice());
     return [...new Set(results.flatMap(({ skipped }) => skipped ?? []))].map((why) => {
       const affected = names.filter((_, at) => results[at]!.skipped === why);
-      return `warning: the change was not tested in advance on ${affected.join(', ')}: ${why}`;
+      return warning('unknown', `the change was not tested in advance on ${affected.join(', ')}: ${why}`);
     });
   });
 }

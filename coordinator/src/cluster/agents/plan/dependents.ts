@@ -1,6 +1,8 @@
 /** Describes the systemd units that depend on etcd, for plans, `check` and rolling changes. */
+
 import type { DependentUnitView } from '@etcd-agent/protocol';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 
 export interface NodeDependentUnits {
   readonly node: string;
@@ -26,7 +28,7 @@ export function dependentUnitEffects(units: readonly DependentUnitView[]): strin
 export function dependentUnitWarnings(
   dependents: readonly NodeDependentUnits[],
   removed: readonly string[] = [],
-): string[] {
+): Warning[] {
   const nodesByEffect = new Map<string, string[]>();
   for (const { node, units } of dependents) {
     const running = units.filter(({ state }) => state === 'running' || state === 'changing');
@@ -36,8 +38,14 @@ export function dependentUnitWarnings(
       : dependentUnitEffects(running);
     for (const effect of effects) nodesByEffect.set(effect, [...(nodesByEffect.get(effect) ?? []), node]);
   }
-  const lines = [...nodesByEffect].map(([effect, nodes]) => `warning: on ${nodes.join(', ')}, ${effect}`);
-  return lines.length === 0 ? [] : [...lines, `  to avoid that, ${useWantsDirectiveAdvice}`];
+  const lines = [...nodesByEffect].map(([effect, nodes]) => `on ${nodes.join(', ')}, ${effect}`);
+  // The operator's own unit files ask for this, and `systemctl restart etcd` has the same effect.
+  return lines.map((line, at) =>
+    warning(
+      'requested',
+      at < lines.length - 1 ? line : `${line}\n  to avoid that, ${useWantsDirectiveAdvice}`,
+    ),
+  );
 }
 
 /** Describes units that are not running again after etcd's restart. */

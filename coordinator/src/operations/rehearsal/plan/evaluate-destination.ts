@@ -1,5 +1,7 @@
 /** Turns the results of a destination test into a refusal or warnings. */
+
 import type { S3DestinationCheck } from '@etcd-agent/protocol';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import { Failure } from '../../../base/failure.js';
 
 interface NodeCheck {
@@ -11,7 +13,7 @@ interface NodeCheck {
 export function evaluateDestinationChecks(
   agents: readonly NodeCheck[],
   own: S3DestinationCheck | undefined,
-): string[] {
+): Warning[] {
   const all = [...agents, ...(own === undefined ? [] : [{ node: 'the coordinator', check: own }])];
   const problems = all.flatMap(({ node, check }) =>
     check.kind === 'failed' ? [{ node, ...check.problem }] : [],
@@ -31,15 +33,26 @@ export function evaluateDestinationChecks(
     ...(agents.every(({ check }) => mayPrune(check))
       ? []
       : [
-          "warning: the agents' S3 credentials lack the list, read or delete permission, so snapshots.s3.keep has no effect; expire old snapshots with a lifecycle rule on the bucket",
+          warning(
+            'harmless',
+            "the agents' S3 credentials lack the list, read or delete permission, so snapshots.s3.keep has no effect; expire old snapshots with a lifecycle rule on the bucket",
+          ),
         ]),
     ...(all.some(({ check }) => mayRead(check))
       ? []
       : [
-          'warning: the S3 credentials cannot read the bucket, so another cluster with the same name and prefix would not be detected',
+          warning(
+            'unknown',
+            'the S3 credentials cannot read the bucket, so another cluster with the same name and prefix would not be detected',
+          ),
         ]),
     ...(own === undefined
-      ? ["warning: the coordinator's state is not backed up to the bucket, because backup init has not run"]
+      ? [
+          warning(
+            'existing',
+            "the coordinator's state is not backed up to the bucket, because backup init has not run",
+          ),
+        ]
       : []),
   ];
 }
