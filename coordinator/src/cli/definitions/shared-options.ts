@@ -43,6 +43,10 @@ export const outputFormatOption: CliParameter<OutputFormat> = {
 
 export const dryRunFlag = (help: string) => flagOption('--dry-run', help);
 export const yesFlag = flagOption('-y, --yes', 'skip the confirmation prompt');
+export const disconnectClientsFlag = flagOption(
+  '--disconnect-clients',
+  'continue even if an application may lose etcd, or Patroni may demote its primary',
+);
 export const confirmOption = stringOption('--confirm <name>', 'cluster name; required with --yes');
 export const yesWithConfirmFlag = flagOption('-y, --yes', 'skip the confirmation prompt; requires --confirm');
 

@@ -4,9 +4,11 @@ import { Failure } from '../../base/failure.js';
 import { runningVersions } from '../agents/plan/versions.js';
 import { tryReadAuthState } from '../auth/auth-state.js';
 import { LiveKeyReader } from '../members/live-key-reader.js';
+import { hasNoSpaceAlarm } from '../members/plan/member-states.js';
 import { desiredNodes } from '../record/bootstrapped-record.js';
 import type { Cluster } from '../record/open-cluster.js';
 import { readCluster, readClusterRecord } from '../record/open-cluster.js';
+import { openMaintenanceContext } from '../record/open-maintenance.js';
 import { findPatroniClusters } from './find-patroni.js';
 import { findConflictsOfChange, type PatroniConflict } from './plan/conflicts.js';
 import { type EtcdSetup, etcdSetupOf, type PatroniObservation, type PatroniSearch } from './plan/facts.js';
@@ -67,6 +69,18 @@ export async function findConflictsOfStop(
     sendsSigterm: sendsSigterm || members.length === 1,
   };
   return findConflictsOfChange(search, change);
+}
+
+/** Whether a change stops no serving member, or runs during a NOSPACE alarm, when Patroni cannot be paused. */
+export async function isRepair(
+  state: Cluster['state'],
+  nodes: readonly string[] | undefined,
+): Promise<boolean> {
+  const observed = await (await openMaintenanceContext(state.path)).observe();
+  const stopsServing = observed.members.some(
+    ({ node, healthy }) => healthy && (nodes?.includes(node) ?? true),
+  );
+  return !stopsServing || hasNoSpaceAlarm(observed);
 }
 
 export function authenticationOf(access: AuthSettings | undefined): EtcdSetup['authentication'] {

@@ -18,8 +18,8 @@ export interface Change<Observed, Plan, Result> {
   /** If true, the plan names the units that depend on etcd on the outline's nodes. Defaults to `interruptsMembers`. */
   readonly affectsDependents?: boolean;
   /**
-   * If `interruptsMembers` is true, the runner warns about every Patroni that a member's stop endangers. Set this only if
-   * the members receive SIGTERM, if the change does its own check, or if it stops no member that serves clients.
+   * If `interruptsMembers` is true, the runner refuses a stop that endangers Patroni; see `disconnectClients`. Set this
+   * only if the members receive SIGTERM, if the change does its own check, or if it stops no member that serves clients.
    */
   readonly patroniCheck?: 'sigterm' | 'own' | 'notNeeded';
   /**
@@ -129,6 +129,11 @@ export interface RunChangeOptions<Observed = never, Plan = never> {
   readonly yes?: boolean;
   /** The value of `--confirm`. */
   readonly confirm?: string | undefined;
+  /**
+   * The value of `--disconnect-clients`. A command that stops serving members must define that option. Without it, the
+   * change counts as a repair, and a conflict with Patroni is only a warning.
+   */
+  readonly disconnectClients?: boolean;
   /** Renders the plan that is shown before the confirmation prompt. Defaults to a numbered list of the steps. */
   readonly preview?: (plan: Plan, observed: Observed) => string;
   /** Set if the change is one stage of a larger plan, which is confirmed and reported by `runStages`. */

@@ -6,6 +6,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { rerunCommand } from '../../base/advice/suggested-commands.js';
+import type { Warning } from '../../base/advice/warning.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { withAlertsSuppressed, withMaintenancePaused } from '../../cluster/agents/agent-lease.js';
@@ -13,8 +14,12 @@ import { dependentUnitWarnings } from '../../cluster/agents/plan/dependents.js';
 import { connectToAgents, withAgents } from '../../cluster/agents/query-agents.js';
 import { queryDependentUnits } from '../../cluster/agents/query-dependents.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
-import { findConflictsOfStop } from '../../cluster/patroni/observe-patroni.js';
-import { describeConflict, type PatroniConflict } from '../../cluster/patroni/plan/conflicts.js';
+import { findConflictsOfStop, isRepair } from '../../cluster/patroni/observe-patroni.js';
+import {
+  guardPatroniConflicts,
+  type PatroniConflict,
+  stepsAfterChange,
+} from '../../cluster/patroni/plan/conflicts.js';
 import { type Cluster, readCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { refuseStaleState } from '../../cluster/specs/publish-specs.js';
 import { auditFailure } from '../../store/audit/audit.js';
@@ -105,7 +110,7 @@ class Run<O, P, R> implements ResourceScope {
     const rehearsal = steps.length === 0 ? undefined : change.rehearse?.(first.plan, first.observed);
     const warnings = [...((await rehearsal) ?? []), ...(await this.dependentWarnings(first.outline))];
     const conflicts = steps.length > 0 ? await this.patroniConflicts() : [];
-    warnings.push(...conflicts.map((conflict) => `warning: ${describeConflict(conflict)}`));
+    warnings.push(...(await this.guardPatroni(conflicts, first.outline)));
     const stopped = {
       observed: first.observed,
       plan: first.plan,
@@ -134,8 +139,7 @@ class Run<O, P, R> implements ResourceScope {
       ? withMaintenancePaused(this.context, change, execute)
       : execute());
     // The warning has scrolled away by now, and a forgotten pause disables the failover.
-    for (const step of conflicts.flatMap(({ after }) => after))
-      this.context.terminal.show(`now, for Patroni: ${step}`);
+    for (const step of stepsAfterChange(conflicts)) this.context.terminal.show(`now, for Patroni: ${step}`);
     return {
       kind: 'done',
       observed: current.observed,
@@ -233,6 +237,17 @@ class Run<O, P, R> implements ResourceScope {
     const { interruptsMembers, patroniCheck } = this.change;
     if (!interruptsMembers || patroniCheck === 'own' || patroniCheck === 'notNeeded') return [];
     return findConflictsOfStop(this.state, patroniCheck === 'sigterm');
+  }
+
+  private async guardPatroni(
+    conflicts: readonly PatroniConflict[],
+    { nodes }: ChangeOutline,
+  ): Promise<Warning[]> {
+    const { disconnectClients = 'emergency' } = this.options;
+    const isRefusable =
+      disconnectClients === false && conflicts.some(({ severity }) => severity === 'blocks');
+    const isEmergency = isRefusable && (await isRepair(this.state, nodes));
+    return guardPatroniConflicts(conflicts, isEmergency ? 'emergency' : disconnectClients);
   }
 
   private async replan(agreed: ChangeOutline): Promise<Planned<O, P>> {

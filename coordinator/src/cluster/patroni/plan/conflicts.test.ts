@@ -1,7 +1,7 @@
 /** The expected conflicts are those that Patroni's own etcd client shows against these etcd releases. */
 import { expect, test } from 'vitest';
 import { etcdOf, patroniOf } from '../../../testing/patroni.js';
-import { findConflictsOfChange, findPatroniConflicts } from './conflicts.js';
+import { findConflictsOfChange, findPatroniConflicts, guardPatroniConflicts } from './conflicts.js';
 import type { EtcdSetup, RunningPatroni } from './facts.js';
 
 const enabled = { authentication: 'enabled' } as const;
@@ -16,12 +16,12 @@ test.each([
   ['3.3.8', '3.5.37', 'renewalWithoutLogin blocks'],
   ['4.0.7', '3.4.43', 'renewalWithoutLogin blocks'],
   ['4.1.0', '3.7.5', 'renewalWithoutLogin blocks'],
-  ['3.3.9', '3.6.18', 'missingCredentials warning'],
-  ['4.0.8', '3.6.18', 'missingCredentials warning'],
-  ['4.1.1', '3.6.18', 'missingCredentials warning'],
-  ['5.0.0', '3.6.18', 'missingCredentials warning'],
-  ['3.0.2', '3.5.27', 'missingCredentials warning'],
-  ['3.0.2', '3.4.23', 'missingCredentials warning'],
+  ['3.3.9', '3.6.18', 'missingCredentials blocks'],
+  ['4.0.8', '3.6.18', 'missingCredentials blocks'],
+  ['4.1.1', '3.6.18', 'missingCredentials blocks'],
+  ['5.0.0', '3.6.18', 'missingCredentials blocks'],
+  ['3.0.2', '3.5.27', 'missingCredentials blocks'],
+  ['3.0.2', '3.4.23', 'missingCredentials blocks'],
 ])('enabling authentication with Patroni %s on etcd %s: %s', (patroni, etcd, expected) => {
   expect(summary([patroniOf([patroni])], etcdOf(etcd), etcdOf(etcd, enabled))[0]).toBe(expected);
 });
@@ -48,12 +48,12 @@ test.each<[string, EtcdSetup, EtcdSetup]>([
   ['enabling authentication', etcdOf('3.5.37', { gatewayHasIdentity: false }), etcdOf('3.5.37', anonymous)],
   ['no change', etcdOf('3.5.37', anonymous), etcdOf('3.5.37', anonymous)],
 ])(
-  'a member list that needs a login is a warning after %s, which names only the older members',
-  (_, before, after) => {
+  'a member list that needs a login blocks the change that causes it (%s), and names only the older members',
+  (change, before, after) => {
     expect(conflicts([patroniOf(['4.1.6', '3.0.2'])], before, after)).toContainEqual(
       expect.objectContaining({
         id: 'memberListWithoutLogin',
-        severity: 'warning',
+        severity: change === 'no change' ? 'warning' : 'blocks',
         message: expect.stringContaining('/service/db/ (pg1 3.0.2):'),
         before: [
           'patronictl pause --wait db',
@@ -108,12 +108,12 @@ test('an upgrade to 3.6 warns about a password, even if etcd has no users', () =
   ]);
 });
 
-test('SIGTERM endangers only an unpaused Patroni on etcd before 3.5.18', () => {
+test('SIGTERM for etcd before 3.5.18 needs a pause', () => {
   const stop = (version: string, isPaused: boolean) =>
     summary([patroniOf(['4.1.6'], { isPaused })], etcdOf(version), etcdOf(version), true);
   expect([stop('3.4.23', false), stop('3.4.23', true), stop('3.5.18', false)]).toEqual([
-    ['abortedRenewal warning'],
-    ['paused note'],
+    ['abortedRenewal blocks'],
+    ['abortedRenewal warning', 'paused note'],
     [],
   ]);
 });
@@ -130,6 +130,27 @@ test('a change shows only the notes that it causes', () => {
   const search = { clusters: [patroniOf(['4.1.6'], { hasFailsafeMode: false })], problem: null };
   const change = { before: etcdOf('3.6.18'), after: etcdOf('3.6.18', { electionTimeoutMs: 5_000 }) };
   expect(findConflictsOfChange(search, change).map(({ id }) => id)).toEqual(['shortTimeouts']);
+});
+
+test('a stop that can demote the primary is refused until Patroni is paused, except in a repair or with the override', () => {
+  const etcd = etcdOf('3.6.18', enabled);
+  const stop = (isPaused: boolean, override: boolean | 'emergency') => () =>
+    guardPatroniConflicts(
+      findConflictsOfChange(
+        { clusters: [patroniOf(['3.0.2'], { isPaused })], problem: null },
+        { before: etcd, after: etcd, stopsMembers: true, changesClientTrust: true },
+      ),
+      override,
+    );
+  const steps =
+    /^# run patronictl.*\npatronictl pause --wait db\non every host.*\n\S*coordinator\S*\non every host.*restart patroni\nsleep 30\npatronictl list.*\npatronictl resume --wait db\nor: .* --disconnect-clients /;
+  expect(stop(false, false)).toThrow(
+    expect.objectContaining({
+      parts: expect.objectContaining({ exit: 'refused', next: expect.stringMatching(steps) }),
+    }),
+  );
+  for (const allowed of [stop(true, false), stop(false, true), stop(false, 'emergency')])
+    expect(allowed().join()).toContain('patronictl resume --wait db');
 });
 
 test('without Patroni there is no conflict, and unreadable keys only warn', () => {

@@ -1,11 +1,13 @@
 /** Evaluates the table of known conflicts for a cluster, or for a change to it. */
+import { rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
+import { type Override, refuseHarm, type Warning, warning } from '../../../base/advice/warning.js';
 import type { PatroniMember, PatroniSearch, RunningPatroni } from './facts.js';
 import { type EtcdChange, type KnownConflict, knownConflicts } from './known-conflicts.js';
-import { patronictlHint, runsPatronictl, summarizeClusters } from './patronictl.js';
+import { patronictlHint, runsPatronictl, summarizeClusters, withPatronictlHint } from './patronictl.js';
 
 export interface PatroniConflict {
   readonly id: keyof typeof knownConflicts | 'unreadable';
-  /** Only a certain conflict with a cluster that is not paused `blocks` the change. */
+  /** A conflict `blocks` a change that creates it, or that needs a pause which a cluster lacks. */
   readonly severity: 'blocks' | 'warning' | 'note';
   /** Names the affected members. */
   readonly message: string;
@@ -24,12 +26,13 @@ export function findPatroniConflicts(search: PatroniSearch, change: EtcdChange):
       .map((cluster) => ({ ...cluster, members: cluster.members.filter(isAffected) }))
       .filter(({ members }) => members.length > 0);
     if (clusters.length === 0) return [];
-    const isUnpaused = clusters.some(({ isPaused }) => !isPaused);
-    const ifCertain = isUnpaused ? 'blocks' : 'warning';
+    const lacksPause = known.needsPause?.(change) === true && clusters.some(({ isPaused }) => !isPaused);
+    const unchanged = { before: change.before, after: change.before };
+    const isCreated = known.blocksIfNew === true && clusters.some((each) => !known.applies(unchanged, each));
     return [
       {
         id,
-        severity: known.severity === 'certain' ? ifCertain : known.severity,
+        severity: lacksPause || isCreated ? 'blocks' : known.severity,
         message: `${summarizeClusters(clusters.map(describeCluster), '; ')}: ${known.text}`,
         before: known.before(clusters, change),
         after: known.after?.(clusters, change) ?? [],
@@ -43,12 +46,61 @@ export function findPatroniConflicts(search: PatroniSearch, change: EtcdChange):
   return [...conflicts, { id: 'unreadable', severity: 'warning', message, before: [], after: [] }];
 }
 
-/** Like {@link findPatroniConflicts}, but omits the notes that the change does not cause. */
+/** Like {@link findPatroniConflicts}, but omits the notes, which the change does not cause. */
 export function findConflictsOfChange(search: PatroniSearch, change: EtcdChange): PatroniConflict[] {
-  const existing = findPatroniConflicts(search, { before: change.before, after: change.before });
-  return findPatroniConflicts(search, change).filter(
-    ({ severity, message }) => severity !== 'note' || !existing.some((each) => each.message === message),
+  return findPatroniConflicts(search, change).filter(({ severity }) => severity !== 'note');
+}
+
+export function disconnectOverride(isGiven: boolean, effect: string): Override {
+  return { flag: '--disconnect-clients', isGiven, effect };
+}
+
+/**
+ * Refuses a change that a conflict blocks, with every step in order. Otherwise, returns one warning for each conflict.
+ *
+ * @param disconnectClients the value of `--disconnect-clients`, or `emergency` for a repair, which is never refused
+ */
+export function guardPatroniConflicts(
+  conflicts: readonly PatroniConflict[],
+  disconnectClients: boolean | 'emergency',
+): Warning[] {
+  if (disconnectClients !== 'emergency' && conflicts.some(({ severity }) => severity === 'blocks'))
+    refuseHarm(
+      {
+        what: 'this change can demote a PostgreSQL primary, or keep Patroni from starting',
+        where: conflicts.map(({ message }) => message),
+        next: withPatronictlHint(stepsAroundChange(conflicts)).join('\n'),
+      },
+      disconnectOverride(disconnectClients, 'accepts that risk'),
+    );
+  return conflicts.map((conflict) => {
+    const text = describeConflict(conflict);
+    if (conflict.severity === 'blocks')
+      return warning(disconnectClients === 'emergency' ? 'emergency' : 'requested', text);
+    // Patroni's own file cannot be read from here. The other conflicts predate the change, or a pause covers them.
+    return warning(['unreadable', 'loginWhileDisabled'].includes(conflict.id) ? 'unknown' : 'existing', text);
+  });
+}
+
+/** patronictl fails to pause or resume a cluster twice, so the conflicts that last until after the change share a pause. */
+function stepsAroundChange(conflicts: readonly PatroniConflict[]): string[] {
+  const separate = conflicts.filter(({ after }) => after.length === 0);
+  const lasting = conflicts.filter(({ after }) => after.length > 0);
+  // Nothing in etcd shows that use_proxies is set, so only the operator can confirm it.
+  const needsOverride = conflicts.some(
+    ({ id, severity }) => id === 'memberListWithoutLogin' && severity === 'blocks',
   );
+  return [
+    ...separate.flatMap(({ before }) => before),
+    ...new Set(lasting.flatMap(({ before }) => before)),
+    `${rerunCommandWithoutDryRun()}${needsOverride ? ' --disconnect-clients' : ''}`,
+    ...stepsAfterChange(conflicts),
+  ];
+}
+
+/** Keeps the last of equal steps, so that a cluster resumes after all its other steps. */
+export function stepsAfterChange(conflicts: readonly PatroniConflict[]): string[] {
+  return conflicts.flatMap(({ after }) => after).filter((step, at, all) => all.lastIndexOf(step) === at);
 }
 
 /** Returns the text of a warning in a plan, without the `warning:` label. */

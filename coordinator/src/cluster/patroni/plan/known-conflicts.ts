@@ -18,11 +18,17 @@ export interface EtcdChange {
   readonly sendsSigterm?: boolean;
   /** An adoption can create an etcd user for the agents. */
   readonly mayAddUser?: boolean;
+  /** Whether a client that works now may need another certificate, or its first one. */
+  readonly changesClientTrust?: boolean;
 }
 
 export interface KnownConflict {
-  /** A `certain` conflict demotes a primary that is not paused. A `note` is advice on Patroni's settings. */
-  readonly severity: 'certain' | 'warning' | 'note';
+  /** A `note` is advice on Patroni's settings. */
+  readonly severity: 'warning' | 'note';
+  /** Whether the change can demote a primary that is not paused, and is therefore refused until it is. */
+  needsPause?(change: EtcdChange): boolean;
+  /** Set if a change that creates this conflict is refused. */
+  readonly blocksIfNew?: true;
   readonly source: string;
   /** Defined if the conflict affects only some Patroni releases. */
   affects?(member: PatroniMember): boolean;
@@ -61,7 +67,8 @@ const setCredentials = "set username and password in Patroni's etcd3 section";
 
 export const knownConflicts = {
   renewalWithoutLogin: {
-    severity: 'certain',
+    severity: 'warning',
+    needsPause: () => true,
     source: 'https://github.com/patroni/patroni/pull/3580',
     affects: predatesFixes,
     applies: (change) => enablesAuthentication(change) && requiresLogin(change.after),
@@ -77,6 +84,7 @@ export const knownConflicts = {
   },
   missingCredentials: {
     severity: 'warning',
+    needsPause: () => true,
     source: 'https://github.com/patroni/patroni/issues/2686',
     applies: (change, { members }) =>
       enablesAuthentication(change) && (!requiresLogin(change.after) || !members.some(predatesFixes)),
@@ -87,8 +95,21 @@ export const knownConflicts = {
     ],
     after: (clusters) => resume(clusters),
   },
+  missingCertificate: {
+    severity: 'warning',
+    needsPause: () => true,
+    source: 'docs/guides/harden.md',
+    applies: ({ changesClientTrust = false }) => changesClientTrust,
+    text: 'Patroni demotes its primary unless it is paused or has a certificate that etcd still accepts, which cannot be checked from here',
+    before: (clusters) => [
+      ...pause(clusters),
+      onHosts(clusters, 'deploy the files and the etcd3 section from "certs client NAME --for patroni"'),
+    ],
+    after: (clusters) => [onHosts(clusters, 'systemctl restart patroni'), ...resume(clusters)],
+  },
   memberListWithoutLogin: {
     severity: 'warning',
+    blocksIfNew: true,
     source: 'https://github.com/patroni/patroni/issues/3573',
     affects: predatesFixes,
     applies: ({ after }) =>
@@ -105,6 +126,7 @@ export const knownConflicts = {
   },
   renewalWithStaleToken: {
     severity: 'warning',
+    needsPause: ({ stopsMembers = false }) => stopsMembers,
     source: 'https://github.com/patroni/patroni/pull/3580',
     affects: predatesFixes,
     // Another member does not know a token that predates its restart, or that was last used there five minutes ago.
@@ -116,6 +138,7 @@ export const knownConflicts = {
   },
   memberListForRootOnly: {
     severity: 'warning',
+    blocksIfNew: true,
     source: 'https://github.com/etcd-io/etcd/pull/21538',
     applies: ({ after }) =>
       after.authentication === 'enabled' && after.versions.some((each) => memberListAccess(each) === 'root'),
@@ -142,6 +165,7 @@ export const knownConflicts = {
   },
   staleJwt: {
     severity: 'warning',
+    needsPause: ({ mayAddUser = false }) => mayAddUser,
     source: 'https://github.com/patroni/patroni/pull/2911',
     affects: (member) => isOlderThan(member, '3.2.0'),
     applies: ({ after }) => after.authentication === 'enabled' && after.usesJwt,
@@ -152,15 +176,17 @@ export const knownConflicts = {
   },
   abortedRenewal: {
     severity: 'warning',
+    needsPause: () => true,
     source: 'docs/dev/services.md#stopping-etcd',
-    applies: ({ before, sendsSigterm = false }, { isPaused }) =>
-      sendsSigterm && !isPaused && before.versions.some(abortsRequestsOnShutdown),
-    text: 'etcd before 3.5.18 aborts requests when it is restarted, and Patroni demotes its primary if that hits a lease renewal',
+    applies: ({ before, sendsSigterm = false }) =>
+      sendsSigterm && before.versions.some(abortsRequestsOnShutdown),
+    text: 'etcd before 3.5.18 aborts requests when it is restarted, and an unpaused Patroni demotes its primary if that hits a lease renewal',
     before: (clusters) => pause(clusters),
     after: (clusters) => patronictlCommands('resume --wait', prefixesOf(clusters)),
   },
   shortTimeouts: {
     severity: 'note',
+    blocksIfNew: true,
     source: 'https://patroni.readthedocs.io/en/latest/dynamic_configuration.html',
     // A follower starts an election after one to two timeouts. Patroni limits its retries to half of the TTL.
     applies: ({ after: { electionTimeoutMs = 0 } }, { retryTimeoutSeconds, ttlSeconds }) =>
@@ -177,6 +203,7 @@ export const knownConflicts = {
   },
   failsafeBypassed: {
     severity: 'note',
+    blocksIfNew: true,
     source: 'https://github.com/patroni/patroni/issues/3572',
     affects: (member) => predatesFixes(member) && !lacksFailsafe(member),
     applies: ({ after }, { hasFailsafeMode, retryTimeoutSeconds }) =>
@@ -230,16 +257,16 @@ function retrySecondsMax({ memberCount, electionTimeoutMs = 1_000 }: EtcdSetup):
   return Math.ceil((Math.max(3, memberCount) * (5_000 + 2 * electionTimeoutMs)) / 1_000) - 1;
 }
 
-function onHosts(clusters: readonly RunningPatroni[], task: string): string {
+export function onHosts(clusters: readonly RunningPatroni[], task: string): string {
   return `on every host of ${summarizeClusters(prefixesOf(clusters))}: ${task}`;
 }
 
-function pause(clusters: readonly RunningPatroni[]): string[] {
+export function pause(clusters: readonly RunningPatroni[]): string[] {
   return patronictlCommands('pause --wait', prefixesOf(clusters.filter(({ isPaused }) => !isPaused)));
 }
 
 /** Waits for members that were restarted or reconfigured. One that has failed stays listed until its lease expires. */
-function resume(clusters: readonly RunningPatroni[]): string[] {
+export function resume(clusters: readonly RunningPatroni[]): string[] {
   const prefixes = prefixesOf(clusters);
   const ttl = Math.max(...clusters.map(({ ttlSeconds }) => ttlSeconds));
   return [
