@@ -39,7 +39,7 @@ function fetchByTimer(lab: Lab): void {
       if (stdout !== '') return { value: true };
       return { notYet: (await host.run('journalctl', '-n', '30', '-u', 'etcd-coordinator-fetch@*')).stdout };
     });
-  const fetched = () => host.must('find', directory, '-type', 'f');
+  const fetched = () => host.must('find', directory, '-type', 'f', '-not', '-name', '.*.keep');
 
   test('the packaged coordinator bootstraps a cluster that takes scheduled snapshots', async () => {
     await prepareOperatorHost(lab, host);
@@ -83,7 +83,7 @@ snapshots: { every: 1h, minFreeBytes: 0 }
     await logged('JOB_TYPE=start', 'JOB_RESULT=done');
     expect(await fetched()).toMatch(/\.fetched-\w+\.snapshot\.db$/);
     expect(await host.must('systemctl', 'show', '-p', 'ExecStart', await unit('service'))).toContain(
-      '--keep 30',
+      '--state',
     );
   });
 

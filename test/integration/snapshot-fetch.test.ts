@@ -171,8 +171,26 @@ test('snapshot fetch copies the newest snapshot only once, works while the state
   for (const name of [older, abandoned, ...others]) writeFileSync(join(target, name), 'data');
   utimesSync(join(target, abandoned), longAgo, longAgo);
   expect(await fetch(0, '--keep', '1')).toMatchObject({ copied: false, pruned: [join(target, older)] });
-  expect(readdirSync(target).sort()).toEqual([basename(file), ...others].sort());
+  expect(readdirSync(target).sort()).toEqual([
+    expect.stringMatching(/^\..*\.keep$/),
+    ...[basename(file), ...others].sort(),
+  ]);
   expect(statSync(file).ino).toBe(ino);
+});
+
+test('a fetch without --keep deletes none of 11 copies, whether or not the directory has recorded --keep 30', async () => {
+  const directory = join(cluster.dir, 'many');
+  mkdirSync(directory);
+  copyFileSync(file, join(directory, basename(file)));
+  for (let year = 2010; year < 2020; year++)
+    writeFileSync(join(directory, basename(file).replace(/\d{8}T/, `${year}0101T`)), 'data');
+  const run = (...more: string[]) => json(['snapshot', 'fetch', '--to', directory, ...more]);
+  expect(await run()).toMatchObject({ pruned: [] });
+  await run('--keep', '30');
+  rmSync(join(directory, basename(file)));
+  writeFileSync(join(directory, withOldTime(basename(file))), 'data');
+  expect(await run()).toMatchObject({ copied: true, pruned: [] });
+  expect(readdirSync(directory).filter((name) => name.endsWith('.db'))).toHaveLength(12);
 });
 
 test('a download resumes at its offset after a connection reset', async ({ onTestFinished }) => {

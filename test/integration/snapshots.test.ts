@@ -143,8 +143,9 @@ describe(`with etcd ${version}`, () => {
 
   test('prune removes old snapshots once a newer one is verified, and a dry run only lists them', async () => {
     // Two snapshots are verified: the first one, and the one saved with authentication enabled.
-    const months = await cluster.must(['snapshot', 'prune', '--max-age', '3m', '--dry-run']);
-    expect(months.stderr).toContain('warning: --max-age is 3 minutes; for 3 months, use 91d');
+    const prune = (...more: string[]) => cluster.coordinator(['snapshot', 'prune', '--yes', ...more]);
+    expectExit(await prune('--max-age', '3m'), 2, 'is 3 minutes; for 3 months, use 91d', 'use 180s');
+    expectExit(await prune(), 2, '--keep or --max-age is required', 'lower snapshots.keep');
     const planned = await json(['snapshot', 'prune', '--keep', '1', '--dry-run']);
     expect(planned).toMatchObject({ removed: false, snapshots: [{ where: 'here', file }] });
     expect(existsSync(file)).toBe(true);

@@ -49,7 +49,7 @@ describe.runIf(needs('s3'))('one member that keeps one snapshot', () => {
   const stored = async (): Promise<string[]> =>
     (await json('snapshot', 'list')).nodes[0].snapshots.map(({ name }: { name: string }) => name).sort();
   const uploaded = async () => (await listSnapshots(world.bucket, cluster.name)).map(({ name }) => name);
-  const fetched = () => readdirSync(join(cluster.dir, 'fetched'));
+  const fetched = () => readdirSync(join(cluster.dir, 'fetched')).filter((name) => name.endsWith('.db'));
 
   async function backUp(): Promise<string> {
     await putKey(cluster, '/other');

@@ -1,5 +1,6 @@
 /** The commands that back up and restore the cluster's data and the coordinator's state. */
 import { InvalidArgumentError } from 'commander';
+import { monthsWarning } from '../../base/durations.js';
 import { defineCommand, defineParentCommand, defineSubcommand } from './define.js';
 import {
   flagOption,
@@ -23,8 +24,6 @@ import {
   yesWithConfirmFlag,
 } from './shared-options.js';
 
-const keepDefault = 8;
-const maxAgeMsDefault = 30 * 24 * 60 * 60 * 1000;
 /** Patroni and Kubernetes leader election write at least this often. */
 const settleMsDefault = 10_000;
 /** The largest value of `--bump-revision` that an agent accepts. */
@@ -105,9 +104,9 @@ It exits with code 3 if the result is incomplete.`,
       to: stringOption('--to <dir>', 'existing directory to copy the snapshot to').required(),
       keep: parsedOption(
         '--keep <count>',
-        'number of fetched snapshots to keep in the directory',
+        'number of fetched snapshots to keep; the directory remembers it (initially, as many as it holds and at least 8)',
         atLeastOne,
-      ).default(keepDefault),
+      ),
     },
     examples: ['snapshot fetch --to /srv/backup', 'snapshot fetch --to /srv/backup --keep 30'],
   }),
@@ -139,20 +138,18 @@ It exits with code 3 if the result is incomplete.`,
     examples: ['snapshot verify backup.db', 'snapshot verify --until 1h --on etcd1'],
   }),
   'snapshot prune': defineSubcommand({
-    summary: 'delete old snapshots, keeping the newest verified ones',
+    summary: 'delete old snapshots that were saved on this host; scheduled ones follow snapshots.keep',
     options: {
-      keep: parsedOption('--keep <count>', 'number of verified snapshots to keep', parseWholeNumber).default(
-        keepDefault,
-      ),
+      keep: parsedOption('--keep <count>', 'number of snapshots to keep in each directory', parseWholeNumber),
       maxAgeMs: parsedOption(
         '--max-age <duration>',
-        'delete snapshots older than this, except the newest verified one',
-        parseDurationOption,
-      ).default(maxAgeMsDefault),
+        "delete snapshots older than this, except each directory's newest verified one",
+        parseMaxAge,
+      ),
       dryRun: dryRunFlag('list the snapshots to prune without deleting them'),
       yes: yesFlag,
     },
-    examples: ['snapshot prune --dry-run', 'snapshot prune --keep 20 --yes'],
+    examples: ['snapshot prune --keep 20 --dry-run', 'snapshot prune --max-age 90d --yes'],
   }),
   backup: defineParentCommand({
     group: 'Back up and restore',
@@ -333,4 +330,12 @@ function revisions(value: string): number {
   const number = /^\d{1,13}$/.test(value) ? Number(value) : Number.NaN;
   if (!(number <= bumpMax)) throw new InvalidArgumentError(`Expected a number from 0 to ${bumpMax}.`);
   return number;
+}
+
+/** Refuses `3m`, because an operator who means months would delete nearly every snapshot. */
+function parseMaxAge(value: string): number {
+  const ms = parseDurationOption(value);
+  const months = monthsWarning(value);
+  if (months === undefined) return ms;
+  throw new InvalidArgumentError(`That ${months}. If you mean minutes, use ${ms / 1_000}s.`);
 }

@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { StoredSnapshot } from '@etcd-agent/protocol';
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { damagedDatabase, FakeCluster, interruption } from '../../recovery/testing/fake-cluster.js';
 import { snapshotContent } from '../../recovery/testing/fake-node.js';
 import { temporaryDirectory } from '../../recovery/testing/test-state.js';
 import { fetchNewestSnapshot } from './fetch-newest.js';
-import { fetchedFileName } from './plan/fetched-files.js';
+import { fetchedFileName, keepRecordName } from './plan/fetched-files.js';
 
 let fake: FakeCluster;
 let to: string;
@@ -16,6 +16,7 @@ const pathOf = (day: number) => join(to, fetchedFileName({ name: nameOf(day) }, 
 const fetch = (keep = 1) => fetchNewestSnapshot(fake.context, { to, keep });
 const contents = () =>
   readdirSync(to)
+    .filter((name) => !name.endsWith('.keep'))
     .map((name) => readFileSync(join(to, name), 'utf8'))
     .sort();
 
@@ -45,6 +46,49 @@ it('copies the newest verified scheduled snapshot once, and keeps the requested 
   await fetch(2);
   expect((await fetch(2)).copied).toBe(false);
   expect(contents()).toEqual(['day 2', 'day 3']);
+});
+
+describe('without --keep, a directory with 11 copies', () => {
+  const recordOf = (id: string, cluster = 'c1') =>
+    join(to, keepRecordName(fetchedFileName({ name: nameOf(1).replace('c1', cluster) }, id)));
+  const fetchDay = async (day: number, keep?: number) => {
+    schedule(day);
+    await fetchNewestSnapshot(fake.context, { to, keep });
+    return contents().length;
+  };
+  beforeEach(() => {
+    for (let year = 2011; year <= 2019; year++)
+      writeFileSync(pathOf(1).replace('c1-2020', `c1-${year}`), `year ${year}`);
+  });
+
+  it('uses the last --keep', async () => {
+    expect([await fetchDay(2, 30), await fetchDay(3), await fetchDay(4)]).toEqual([11, 12, 13]);
+    expect([await fetchDay(5, 2), await fetchDay(6)]).toEqual([2, 2]);
+  });
+
+  it.each([
+    ['no record', () => {}],
+    ['a damaged record', () => writeFileSync(recordOf(incarnationId), '3')],
+    ['a lower count of a cluster with the same name', () => writeFileSync(recordOf('00000000'), '1\n')],
+    ['a higher count of another cluster', () => writeFileSync(recordOf('00000000', 'c2'), '30\n')],
+  ])('and %s replaces only the oldest with each new one', async (_, arrange) => {
+    arrange();
+    expect([await fetchDay(2), await fetchDay(3), await fetchDay(4)]).toEqual([11, 11, 11]);
+    expect(contents()).not.toContain('year 2012');
+  });
+
+  it('grows to the count from before a restore', async () => {
+    writeFileSync(recordOf('00000000'), '12\n');
+    expect([await fetchDay(3), await fetchDay(4)]).toEqual([12, 12]);
+  });
+});
+
+it('fills a directory without a record to 8 copies', async () => {
+  for (const day of [3, 4, 5, 6, 7, 8, 9]) {
+    schedule(day);
+    await fetchNewestSnapshot(fake.context, { to, keep: undefined });
+  }
+  expect(contents()).toEqual([2, 3, 4, 5, 6, 7, 8, 9].map((day) => `day ${day}`));
 });
 
 it('neither copies a defective snapshot nor deletes an earlier copy of one', async () => {

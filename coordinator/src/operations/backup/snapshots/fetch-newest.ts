@@ -22,6 +22,9 @@ import { snapshotGraceMs } from '../../../cluster/status/backups/scheduled-snaps
 import {
   fetchedFileName,
   fetchedFilesToPrune,
+  fetchedKeepDefault,
+  keepRecordName,
+  keepRecordsOfName,
   partialDownloadFiles,
   partialDownloadName,
 } from './plan/fetched-files.js';
@@ -39,7 +42,8 @@ const abandonedAfterMs = 30 * 60_000;
 
 export interface SnapshotFetchRequest {
   readonly to: string;
-  readonly keep: number;
+  /** Defaults to the number that the directory remembers. */
+  readonly keep: number | undefined;
 }
 
 export interface FetchedSnapshot {
@@ -99,7 +103,10 @@ export async function fetchNewestSnapshot(
         fetchedFilesToPrune(present, bootstrapId, name, count).map((each) => join(directory, each));
       const unsettled = await runOnAgent(snapshot.link, () => unsettledValues(snapshot.link));
       const kept = await lastFilesWithout(unsettled, [...pathsBeyond(1), file]);
-      const pruned = pathsBeyond(keep).filter((path) => !kept.includes(path));
+      const retention = await settleRetention(directory, name, keep);
+      const surplus = pathsBeyond(retention.keep).filter((path) => !kept.includes(path));
+      // An earlier release recorded no count, so the directory never shrinks by a guess.
+      const pruned = retention.isGuess ? surplus.slice(0, copied ? 1 : 0) : surplus;
       for (const path of pruned) await linuxFiles.remove(path);
       return {
         ...{ file, snapshot, predatesRestore, copied, damaged, skipped, silent: found.unreachable },
@@ -130,6 +137,29 @@ async function requireDirectory(to: string): Promise<string> {
     what: `${kind === 'denied' ? 'cannot access' : 'no such directory:'} ${directory}`,
     ...noFetchDirectoryAdvice(),
   });
+}
+
+/** Records the `requested` count, or returns the recorded one. */
+async function settleRetention(
+  directory: string,
+  fetched: string,
+  requested: number | undefined,
+): Promise<{ readonly keep: number; readonly isGuess: boolean }> {
+  const record = join(directory, keepRecordName(fetched));
+  const recorded = await readKeepRecord(record);
+  if (requested !== undefined && requested !== recorded)
+    await linuxFiles.writeAtomic(record, `${requested}\n`, { mode: 0o644 });
+  const keep = requested ?? recorded;
+  if (keep !== undefined) return { keep, isGuess: false };
+  const others = keepRecordsOfName(await linuxFiles.list(directory), fetched);
+  const counts = await Promise.all(others.map((name) => readKeepRecord(join(directory, name))));
+  return { keep: Math.max(fetchedKeepDefault, ...counts.map((count) => count ?? 0)), isGuess: true };
+}
+
+/** A damaged or unreadable record counts as missing. */
+async function readKeepRecord(path: string): Promise<number | undefined> {
+  const text = await linuxFiles.readText(path).catch(ignoreErrors(FileError));
+  return /^[1-9]\d*\n$/.test(text ?? '') ? Number(text) : undefined;
 }
 
 async function removeAbandoned(directory: string, partials: readonly string[]): Promise<void> {

@@ -23,12 +23,8 @@ import {
 } from '../../../store/state/saved-snapshots.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import type { Change } from '../../runner/change.js';
+import { type RetentionLimits, savedSnapshotsToPrune } from './plan/saved-retention.js';
 import { lastFilesWithout, unsettledValues } from './zeroed-values.js';
-
-export interface SnapshotPruneRequest {
-  readonly keep: number;
-  readonly maxAgeMs: number;
-}
 
 /** A snapshot to delete, and its location. */
 export type PrunedSnapshot =
@@ -38,7 +34,7 @@ export type PrunedSnapshot =
 interface Observed
   extends AgentResponses<{ readonly link: NodeLink; readonly snapshots: readonly StoredSnapshot[] }> {
   readonly state: StateDir;
-  /** The snapshots that this coordinator saved and that still exist on disk. */
+  /** The snapshots that this coordinator saved and that still exist on disk, except the survivors'. */
   readonly saved: readonly SavedSnapshotEntry[];
   /** The hashes of the snapshots that `recover --resume` has yet to download. */
   readonly pending: readonly string[];
@@ -49,8 +45,9 @@ interface Observed
 
 export function pruneSnapshotsChange(
   { stateDir }: CommandContext,
-  request: SnapshotPruneRequest,
+  limits: RetentionLimits,
 ): Change<Observed, readonly PrunedSnapshot[], void> {
+  const { keep = Number.POSITIVE_INFINITY, maxAgeMs = Number.POSITIVE_INFINITY } = limits;
   return {
     action: 'snapshot prune',
     interruptsMembers: false,
@@ -71,22 +68,23 @@ export function pruneSnapshotsChange(
       }));
       const notes = await savedSnapshots(state);
       const exists = await Promise.all(notes.map(snapshotFileExists));
-      const saved = notes.filter((_, at) => exists[at]);
+      // A survivor's snapshot may have writes that no later one has.
+      const saved = notes.filter(({ file }, at) => exists[at] && !file.startsWith(state.file('survivors')));
       const nowMs = Date.now();
       const kept = await lastFilesWithout(
         responses.responded.flatMap(({ value }) => value.unsettled),
-        saved.filter(({ at }) => nowMs - Date.parse(at) <= request.maxAgeMs).map(({ file }) => file),
+        saved.filter(({ at }) => nowMs - Date.parse(at) <= maxAgeMs).map(({ file }) => file),
       );
       return { ...responses, state, pending, saved, kept, nowMs };
     },
     plan: ({ saved, kept, responded, pending, nowMs }) => [
-      ...snapshotsToPrune(saved, request, nowMs)
+      ...savedSnapshotsToPrune(saved, limits, nowMs)
         .filter(({ file }) => !kept.includes(file))
         .map((note) => ({ where: 'here' as const, ...note })),
       ...responded.flatMap(({ nodeAddress, value }) =>
         // Apply the retention rules to all of the agent's snapshots, including scheduled ones, but delete only those
         // that the coordinator uploaded.
-        snapshotsToPrune(withTestsOfOtherHosts(value.snapshots, responded), request, nowMs)
+        snapshotsToPrune(withTestsOfOtherHosts(value.snapshots, responded), { keep, maxAgeMs }, nowMs)
           .filter(({ origin, sha256 }) => origin === 'received' && !pending.includes(sha256))
           .map((snapshot) => ({ where: nodeAddress.name, file: snapshot.name, ...snapshot })),
       ),

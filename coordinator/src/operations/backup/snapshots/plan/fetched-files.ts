@@ -5,6 +5,9 @@
  */
 import type { StoredSnapshot } from '@etcd-agent/protocol';
 
+/** The number of copies that a directory keeps at least, unless `--keep` has asked for fewer. */
+export const fetchedKeepDefault = 8;
+
 const tagOf = (incarnationId: string) => `.fetched-${incarnationId.slice(0, 8)}.snapshot.db`;
 
 export function fetchedFileName({ name }: Pick<StoredSnapshot, 'name'>, incarnationId: string): string {
@@ -19,6 +22,17 @@ export function partialDownloadName(fetched: string, runId: string): string {
 /** Returns the partial files of this cluster's running and interrupted downloads. */
 export function partialDownloadFiles(names: readonly string[], incarnationId: string): string[] {
   return names.filter((name) => name.includes(`${tagOf(incarnationId)}.`) && name.endsWith('.part'));
+}
+
+/** The hidden file that has the last `--keep` for the copies like `fetched`. */
+export function keepRecordName(fetched: string): string {
+  return `.${fetched.replace(/-\d{8}T\d{6}Z-rev\d+(\.fetched-\w+)\.snapshot\.db$/, '$1')}.keep`;
+}
+
+/** Returns the records of every cluster with this name. A restore changes the ID, so they include its predecessors. */
+export function keepRecordsOfName(names: readonly string[], fetched: string): string[] {
+  const withoutId = (name: string) => name.replace(/\.fetched-\w+\.keep$/, '.keep');
+  return names.filter((name) => withoutId(name) === withoutId(keepRecordName(fetched)));
 }
 
 /**
