@@ -1,6 +1,7 @@
 /** The production topology that `coordinator template ADDRESS...` prints. */
 import { recommendedVersion } from '@etcd-agent/etcd';
 import { Document } from 'yaml';
+import { templateSnapshots } from './schema/snapshot-settings.js';
 import { clusterNameLine } from './template.js';
 import type { TemplateNode } from './template-nodes.js';
 
@@ -39,8 +40,8 @@ healing:
 maintenance:                         # defragments the members when necessary
   emergencyRetention: auto           # discards old revisions if the database is nearly full
 snapshots:
-  every: 6h
-  keep: 8                            # on each node
-  continuous: true                   # archives every write, to restore to any point in time
+  every: ${templateSnapshots.every}
+  keep: ${templateSnapshots.keep}                            # on each node
+  continuous: ${templateSnapshots.continuous}                   # archives every write, to restore to any point in time
 `;
 }

@@ -1,6 +1,7 @@
 import { recommendedVersion } from '@etcd-agent/etcd';
 import { stringify } from 'yaml';
 import { etcdSettings } from './schema/etcd-settings.js';
+import { templateSnapshots } from './schema/snapshot-settings.js';
 
 const settingLines = Object.values(etcdSettings).flatMap(({ template }) => template);
 
@@ -69,10 +70,10 @@ healing:
 
 # Scheduled snapshots, each verified with a test restore. Remove this section to disable them.
 snapshots:
-  every: 6h                          # cluster-wide interval; the nodes take turns
-  keep: 8                            # number of verified snapshots to keep on each node
+  every: ${templateSnapshots.every}                          # cluster-wide interval; the nodes take turns
+  keep: ${templateSnapshots.keep}                            # number of verified snapshots to keep on each node
   maxAge: 30d                        # delete older snapshots, except each node's newest verified snapshot
-  continuous: true                   # also archive every write, to restore to any point in time; needs etcd 3.4 or later
+  continuous: ${templateSnapshots.continuous}                   # also archive every write, to restore to any point in time; needs etcd 3.4 or later
   # dir: /var/backups/etcd           # on each node; defaults to a location in the agent's state directory
   minFreeBytes: 1GiB                 # disk space that must remain free during a snapshot and its test restore
   # To upload an encrypted copy of each snapshot, uncomment this and apply it with --recovery-file recovery.txt:

@@ -128,7 +128,7 @@ export async function adoptFinishHandler(
     table: `the adoption is finished${directories === '' ? '' : `; the previous files are in ${directories} on each host`}`,
     notes: [
       nextStep(`${coordinator()} status   # lists what is left to harden`),
-      ...(await snapshotOffer(outcome.observed.cluster)),
+      ...(await snapshotOffer(outcome.observed.cluster, outcome.observed.record!.etcdVersion)),
     ],
   };
 }

@@ -1,10 +1,12 @@
-/** The offer to schedule snapshots, with which an adoption ends. */
+/** The offer to schedule snapshots, with which an adoption ends if its topology has none. */
+import { stringify } from 'yaml';
 import { resendTopologyCommand } from '../../../base/advice/apply-commands.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { readInputFile } from '../../../base/input-file.js';
 import { localDisk } from '../../../base/local-disk.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import { templateSnapshotsFor } from '../../../store/topology/schema/snapshot-settings.js';
 
 /**
  * Extends the file that `adopt take` wrote, because applying that file later would otherwise end the schedule. If it is
@@ -13,12 +15,15 @@ import type { Cluster } from '../../../cluster/record/open-cluster.js';
  */
 export async function snapshotOffer(
   { topology, state }: Cluster,
+  etcdVersion: string,
   stem = 'cluster.adopted',
 ): Promise<string[]> {
   if (topology.snapshots !== undefined) return [];
-  const offer = 'no snapshots are scheduled; to take one every 6 hours';
+  const snapshots = templateSnapshotsFor([etcdVersion]);
+  const offer = `no snapshots are scheduled; to take one every ${snapshots.every}`;
+  const section = `snapshots: ${stringify(snapshots, { collectionStyle: 'flow' }).trimEnd()}`;
   const schedule = (file: string) =>
-    `echo 'snapshots: { every: 6h }' >> ${shellQuote(file)} && ${resendTopologyCommand(file)}`;
+    `echo ${shellQuote(section)} >> ${shellQuote(file)} && ${resendTopologyCommand(file)}`;
   let file = `${stem}.yaml`;
   const text = await readInputFile(file, (why) => new Error(why)).then(String, () => undefined);
   if (text === (await state.text('cluster.yaml'))) return [`${offer}:`, `  ${schedule(file)}`];

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parseTopology } from '../../../store/topology/read.js';
+import { annotatedTemplate } from '../../../store/topology/template.js';
 import { inspectedLayouts, inspectionOfLayout } from '../../../testing/inspected-layouts.js';
 import { requireAdoptableMembers } from '../take/plan/refuse-take.js';
 import { draftTopology } from './plan/draft-topology.js';
@@ -280,3 +281,27 @@ it.each([
     ).toBe(expected);
   },
 );
+
+describe('the backups of the written topology', () => {
+  const { snapshots } = parseTopology(annotatedTemplate(undefined), 'cluster.yaml', () => '').topology;
+  const running = (...versions: (string | null)[]): InspectionFacts => {
+    const facts = inspectionOfLayout(inspectedLayouts.kubespray);
+    return {
+      ...facts,
+      endpoints: facts.endpoints.map((each, at) => ({ ...each, version: versions[at] ?? null })),
+    };
+  };
+
+  it('are those of the template, even if a member does not respond', () => {
+    expect(snapshots).toMatchObject({ continuous: true });
+    expect(written(running('3.4.23', '3.5.16', null)).snapshots).toEqual(snapshots);
+  });
+
+  it.each([
+    ['3.4.23', '3.3.25'],
+    ['3.7.5', '3.8.0'],
+    [null, null],
+  ])('omit the log archive if the members run %s and %s', (...versions) => {
+    expect(written(running(...versions)).snapshots).toEqual({ ...snapshots, continuous: undefined });
+  });
+});

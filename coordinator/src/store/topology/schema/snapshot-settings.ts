@@ -2,6 +2,7 @@
  * The topology's `snapshots:` section, which defines the snapshot policy in human-readable units. If the section is
  * omitted, scheduled snapshots are disabled.
  */
+import { parseEtcdVersion, replayBlocker } from '@etcd-agent/etcd';
 import { pathSchema, type S3Settings, type SnapshotPolicy, snapshotPolicySchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { durationText, parseDuration } from '../../../base/durations.js';
@@ -44,6 +45,19 @@ export const snapshotsSchema = z
   })
   .optional();
 export type SnapshotSettings = z.infer<typeof snapshotsSchema>;
+
+/** The backups of a new or adopted cluster, until the operator chooses others. */
+export const templateSnapshots = { every: '6h', keep: 8, continuous: true } as const;
+
+/** Omits `continuous` unless every member's version is known to support it. */
+export function templateSnapshotsFor(versions: readonly string[]): z.input<typeof snapshotsSchema> & object {
+  const { continuous, ...scheduled } = templateSnapshots;
+  const replaysLog = (text: string) => {
+    const version = parseEtcdVersion(text);
+    return version !== undefined && replayBlocker(version) === undefined;
+  };
+  return versions.length > 0 && versions.every(replaysLog) ? { ...scheduled, continuous } : scheduled;
+}
 
 /** Converts the settings to the policy sent to agents. */
 export function snapshotPolicy(settings: NonNullable<SnapshotSettings>): SnapshotPolicy {

@@ -8,6 +8,7 @@ import {
 } from '@etcd-agent/etcd';
 import { walDirConflicts } from '../../../../store/topology/check.js';
 import { topologySchema } from '../../../../store/topology/schema/schema.js';
+import { templateSnapshotsFor } from '../../../../store/topology/schema/snapshot-settings.js';
 import { draftTopologyNodes, type TopologySection } from './draft-nodes.js';
 import { leafCertificates } from './evaluate-access.js';
 import type { InspectionFacts } from './facts.js';
@@ -35,7 +36,8 @@ export function draftTopology(facts: InspectionFacts, members: Members, name: st
     .find((leaf) => leaf.key.algo !== 'other')?.key;
   const etcd = draftSettings(members, key?.algo === 'ecdsa' ? 'ecdsa' : 'rsa', omitted);
   etcd.clientCertificates = draftClientCertificates(facts, members);
-  const document = { name, nodes, etcd, pki: key && { key } };
+  const snapshots = templateSnapshotsFor(members.flatMap(({ endpoint }) => endpoint?.version ?? []));
+  const document = { name, nodes, etcd, pki: key && { key }, snapshots };
   const parse = () => topologySchema.safeParse(JSON.parse(JSON.stringify(document)));
   dropInvalid(document, parse().error?.issues ?? [], omitted);
   const { data } = parse();

@@ -17,16 +17,20 @@ interface Given extends Partial<TakeoverRequest> {
   readonly own?: Partial<StoredTopologyDocument>;
   readonly check?: Partial<TakeoverCheck>;
   readonly taken?: readonly string[];
+  readonly version?: string;
 }
 
-function plan(facts: InspectionFacts, { own, check, taken = [], ...request }: Given = {}) {
+function plan(
+  facts: InspectionFacts,
+  { own, check, taken = [], version = '3.5.16', ...request }: Given = {},
+) {
   const members = requireAdoptableMembers(facts, taken);
   const found = { problems: [], warnings: [], hasBinary: true, walDisk: null, ...check };
   const checks = new Map(members.map(({ node }) => [node, found]));
   const walDisks = new Map(members.map(({ node }) => [node, found.walDisk]));
   const document = deriveTopology({ ...stored, ...own }, facts, members, walDisks);
   const topology = topologySchema.parse(JSON.parse(JSON.stringify(document)));
-  const observed = { topology, members, version: '3.5.16', taken, checks, v2Keys: facts.v2.keys };
+  const observed = { topology, members, version, taken, checks, v2Keys: facts.v2.keys };
   return {
     topology,
     ...planTakeover({ node: undefined, drop: [], allowDowntime: false, ...request }, observed),
@@ -85,6 +89,12 @@ describe('the topology that adopt take derives from an existing cluster', () => 
     expect(topology).toMatchObject({ name: 'prod', healing: { mode: 'watch' }, pki: { expiry: '8760h' } });
     expect(topology.etcd).toMatchObject({ install, heartbeatInterval: 100, walDir: '/wal' });
     expect(topology.etcd.options).toEqual({ ETCD_METRICS: 'basic' });
+  });
+
+  test('keeps the backups of the stored topology, and refuses a log archive that this etcd cannot replay', () => {
+    const own = { snapshots: { every: '6h', continuous: true } };
+    expect(plan(base, { own }).topology.snapshots).toMatchObject(own.snapshots);
+    expect(() => plan(base, { own, version: '3.3.25' })).toThrow('snapshots.continuous cannot be used');
   });
 
   test("uses the operator's value for an option that differs between members", () => {

@@ -1,7 +1,8 @@
 /** Plans `adopt take`: which nodes to take, and whether their settings can be kept. */
 
-import { envVariableOf, flagNameOf, tuningKeyOf } from '@etcd-agent/etcd';
+import { envVariableOf, flagNameOf, parseEtcdVersion, tuningKeyOf } from '@etcd-agent/etcd';
 import type { RehearsedSettings, TakeoverCheck } from '@etcd-agent/protocol';
+import { requireLogReplaySupport } from '../../../../cluster/agents/plan/require-agents.js';
 import { etcdSettingsOf } from '../../../../cluster/specs/plan/tuning.js';
 import { isWildcard } from '../../../../store/topology/addresses.js';
 import { nodeAddressesOf } from '../../../../store/topology/node-addresses.js';
@@ -53,6 +54,8 @@ export function planTakeover(
   { topology, members, version, taken, checks, v2Keys }: TakeoverFacts,
 ): TakeoverPlan {
   refuseUnknownOptions(request.drop, members);
+  if (taken.length === 0 && topology.snapshots?.continuous)
+    requireLogReplaySupport([parseEtcdVersion(version)]);
   const remaining = nodeAddressesOf(topology).filter(({ name }) => !taken.includes(name));
   const nodes = remaining.map(({ name }) => name).filter((name) => (request.node ?? name) === name);
   const problems: TakeoverProblem[] = [];

@@ -3,7 +3,11 @@ import { tuningKeyOf } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { etcdTuningOf } from '../../../../store/topology/schema/etcd-settings.js';
 import { healingSettings } from '../../../../store/topology/schema/healing-settings.js';
-import { snapshotSettings } from '../../../../store/topology/schema/snapshot-settings.js';
+import {
+  snapshotSettings,
+  templateSnapshots,
+  templateSnapshotsFor,
+} from '../../../../store/topology/schema/snapshot-settings.js';
 import { webhookSection } from '../../../../store/topology/schema/webhook-settings.js';
 import type { StoredTopologyDocument } from './derive-topology.js';
 import type { DiscoveredMember } from './refuse-take.js';
@@ -15,11 +19,16 @@ export function withPreviousSpecs(
 ): StoredTopologyDocument {
   const [newest] = specs.toSorted((a, b) => b.generation - a.generation);
   if (newest === undefined) return document;
+  // The draft's backups are not the operator's choice. They would end the uploads, and could keep fewer snapshots.
+  const isDrafted = [undefined, templateSnapshots, templateSnapshotsFor([])].some(
+    (drafted) => JSON.stringify(drafted) === JSON.stringify(document.snapshots),
+  );
+  const previousSnapshots = newest.snapshots && snapshotSettings(newest.snapshots, newest.s3);
   return {
     ...document,
     etcd: { ...document.etcd, options: undefined, ...etcdTuningOf(newest) },
     healing: document.healing ?? healingSettings(newest.healing),
-    snapshots: document.snapshots ?? (newest.snapshots && snapshotSettings(newest.snapshots, newest.s3)),
+    snapshots: (isDrafted ? previousSnapshots : undefined) ?? document.snapshots,
     maintenance: document.maintenance ?? newest.maintenance,
     webhook: document.webhook ?? (newest.webhook && webhookSection(newest.webhook)),
   };
