@@ -153,12 +153,16 @@ describe('with five members', () => {
   });
 });
 
-test('a host without a member may go, and a single voter only with --allow-downtime', async (context) => {
+test('a host may not go while it runs an unmanaged etcd, and a single voter only with --allow-downtime', async (context) => {
   const cluster = await clusterForTest(context, { nodes: 1 });
   const node = cluster.node('etcd0');
-  expect(await drain(node)).toMatchObject({ code: 0, result: 'noMember' });
   await cluster.prepare();
   await expectBootstrapped(cluster, await cluster.bootstrap());
+  // This agent shares the machine with that etcd, and is not enrolled.
+  const stranger = (await clusterForTest(context, { nodes: 1 })).node('etcd0');
+  expect(await drain(stranger)).toMatchObject(
+    refused(/etcd is running with PID \d+, but the agent does not manage it/),
+  );
   expect(await drain(node)).toMatchObject({
     ...refused(/only one voter/),
     next: 'etcd-agent drain --allow-downtime',

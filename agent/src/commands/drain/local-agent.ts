@@ -1,4 +1,5 @@
 /** Calls the agent on this host with the node's own certificate, which only root can read. */
+import { access } from 'node:fs/promises';
 import { DialError, FileError, linuxFiles, systemdServices } from '@etcd-agent/platform';
 import {
   type AgentMethods,
@@ -15,6 +16,7 @@ import { type AgentConfig, agentPaths, listenHost, listenPort, serviceManagerOf 
 import { currentStoredDrain } from '../../host/state/drain-record.js';
 import { hasLostSpec, lostSpecText } from '../../host/state/lost-spec.js';
 import { AgentStore, type StoredIdentity } from '../../host/state/store.js';
+import { runningEtcdServers } from '../../member/inspect/etcd-servers.js';
 import { connectToOwnAgent } from '../../rpc/peer-links.js';
 import { observeService } from '../observe-service.js';
 
@@ -72,15 +74,13 @@ async function attempt(
 ): Promise<DrainResult> {
   if (isSpecLost) return blocked(lostSpecText);
   const isManaged = identity !== undefined && spec !== undefined;
-  const { kind } = await observeService(config);
+  const service = await observeService(config);
+  const { kind } = service;
   if (!isManaged || spec.unwanted.includes(spec.node)) {
     if (['missing', 'masked', 'inactive', 'failed', 'conditionFailed'].includes(kind))
-      return { kind: 'noMember' };
-    if (!isManaged)
-      return {
-        ...blocked(`etcd.service is ${kind}, but the agent does not manage it`),
-        isFinal: kind !== 'unknown',
-      };
+      return checkOtherEtcds(undefined);
+    if (!isManaged && kind === 'unknown') return blocked('the state of etcd.service is unknown');
+    if (!isManaged) return unmanaged(`etcd.service is ${kind}`);
   }
   const disabled =
     kind === 'active' && serviceManagerOf(config) === 'systemd' ? await disabledUnit() : undefined;
@@ -89,9 +89,39 @@ async function attempt(
       `${disabled} is disabled, so it would not start after a reboot`,
       `systemctl enable ${disabled}`,
     );
-  return withAgent(config, identity, (agent) => agent.call('peer.requestDrain', request, attemptMsMax)).catch(
-    unreachable,
+  const result = await withAgent(config, identity, (agent) =>
+    agent.call('peer.requestDrain', request, attemptMsMax),
+  ).catch(unreachable);
+  return result.kind === 'noMember' ? checkOtherEtcds('pid' in service ? service.pid : undefined) : result;
+}
+
+/**
+ * Decides for a host without a managed member. No agent knows the cluster of any other etcd, so all of its hosts could
+ * go down together.
+ * @param removedPid the process of this node's removed member, if it still runs
+ */
+async function checkOtherEtcds(removedPid: number | undefined): Promise<DrainResult> {
+  const other = (await runningEtcdServers()).find(({ pid }) => pid !== removedPid);
+  if (other !== undefined) return unmanaged(`etcd is running with PID ${other.pid}`);
+  const seesAllProcesses = await access('/proc/1/cmdline').then(
+    () => true,
+    () => false,
   );
+  if (seesAllProcesses) return { kind: 'noMember' };
+  return {
+    ...blocked("/proc hides other users' processes, so etcd may be running", sudoCommand()),
+    isFinal: true,
+  };
+}
+
+function unmanaged(finding: string): DrainResult {
+  const next =
+    'adopt its cluster (see docs/guides/adopt.md); until then, reboot one host at a time without a drain, and check that all members are healthy before each';
+  return { ...blocked(`${finding}, but the agent does not manage it`, next), isFinal: true };
+}
+
+function sudoCommand(): string {
+  return `sudo etcd-agent ${process.argv.slice(2).map(shellQuote).join(' ')}`;
 }
 
 async function disabledUnit(): Promise<string | undefined> {
@@ -110,9 +140,7 @@ async function readLocalNode(config: AgentConfig): Promise<LocalNode> {
     return { identity, spec: await store.spec(), isSpecLost };
   } catch (error) {
     const isDenied = error instanceof FileError && error.code === 'EACCES';
-    throw isDenied
-      ? Object.assign(error, { next: `sudo etcd-agent ${process.argv.slice(2).map(shellQuote).join(' ')}` })
-      : error;
+    throw isDenied ? Object.assign(error, { next: sudoCommand() }) : error;
   }
 }
 

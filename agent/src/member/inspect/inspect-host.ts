@@ -8,12 +8,12 @@ import {
   type Files,
   modifiedAt,
   type RunningProgram,
-  runningPrograms,
   unitSources,
   userName,
 } from '@etcd-agent/platform';
 import type { HostInspection, RunningEtcd } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
+import { runningEtcdServers } from './etcd-servers.js';
 import { findEtcdLaunchInfo, type LaunchSources } from './launcher.js';
 import { parseConfigFile, parseFlags, resolveSettings } from './settings.js';
 import { inspectPathOwnership, inspectTlsFiles } from './tls-files.js';
@@ -28,10 +28,7 @@ export async function inspectHost({
   const units = services.kind === 'systemd' ? unitSources : async () => undefined;
   // Agents that supervise etcd themselves can share a machine, as in the playground. Each describes only its own member.
   const own = services.kind === 'process' ? await services.observe() : undefined;
-  // A first argument that is not a flag selects `etcd gateway` or `etcd grpc-proxy`, which are not members.
-  const servers = (await runningPrograms(/^etcd(-v?\d[\d.]*)?$/)).filter(({ argv, pid }) =>
-    own?.kind === 'active' ? pid === own.pid : (argv[1]?.startsWith('-') ?? true),
-  );
+  const servers = (await runningEtcdServers()).filter(({ pid }) => own?.kind !== 'active' || pid === own.pid);
   const versionsDir = await Promise.all(
     servers.map((each) => inspectEtcd({ files, unitSources: units, modifiedAt }, each)),
   );
