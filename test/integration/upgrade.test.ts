@@ -66,9 +66,11 @@ describe.runIf(needs('etcd 3.4.23', 'etcd 3.5.37', 'etcd 3.6.18'))('from etcd 3.
       expectExit(await subject.upgrade('--yes'), 0);
     });
     await subject.expectVersions('3.5.37', '3.5.37', '3.5.37');
-    expect(readdirSync(subject.world.cluster.dir), 'the snapshot from before the upgrade').toContainEqual(
-      expect.stringMatching(/\.db$/),
-    );
+    expect(
+      readdirSync(join(subject.world.cluster.stateDir, 'safety-snapshots')),
+      'the snapshot from before the upgrade',
+    ).toContainEqual(expect.stringMatching(/\.db$/));
+    expect(readdirSync(subject.world.cluster.dir)).not.toContainEqual(expect.stringMatching(/\.db$/));
   });
 
   test('rolls back the first member if it fails to start with the new version', async () => {

@@ -116,6 +116,11 @@ const rules: readonly ImportRule[] = [
     ),
   },
   {
+    name: 'only snapshot save defaults to the working directory, which may be a Git checkout',
+    of: (path) => layerOf(path) === 0 && !isTest(path) && !path.endsWith('/snapshot-save.ts'),
+    violation: mentions(/\bprocess\.cwd\b/),
+  },
+  {
     name: 'a program exits through exit.ts, because process.exit can deadlock',
     of: (path) => /^(agent|coordinator|packages)\//.test(path) && !isTest(path) && !path.endsWith('/exit.ts'),
     violation: mentions(/\bprocess\.exit\(/),

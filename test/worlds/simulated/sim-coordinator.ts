@@ -47,8 +47,6 @@ export class SimCoordinator {
     this.write(recordFile, JSON.stringify(this.#record));
     for (const [name, text] of Object.entries(cluster.pki.stateFiles))
       this.write(`${stateDir}/${name}`, text);
-    // `upgrade` saves a snapshot in the working directory.
-    this.#disk.makeDirectory(process.cwd(), 0o700);
   }
 
   get record(): ClusterRecord {

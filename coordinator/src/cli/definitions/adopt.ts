@@ -1,7 +1,13 @@
 /** The commands for clusters that this coordinator did not create. */
 import { defineParentCommand, defineSubcommand } from './define.js';
 import { flagOption, positionalArgument, stringOption } from './parameters.js';
-import { dryRunFlag, foreignClusterOptions, timeoutOption, yesFlag } from './shared-options.js';
+import {
+  dryRunFlag,
+  foreignClusterOptions,
+  snapshotPathOption,
+  timeoutOption,
+  yesFlag,
+} from './shared-options.js';
 
 export const adoptCommands = {
   adopt: defineParentCommand({
@@ -26,6 +32,7 @@ export const adoptCommands = {
       write: stringOption('--write <file>', 'where to write the derived topology').default(
         'cluster.adopted.yaml',
       ),
+      snapshot: snapshotPathOption,
       drop: stringOption('--drop <options>', 'comma-separated etcd options that may be lost or changed'),
       allowDowntime: flagOption(
         '--allow-downtime',
@@ -36,7 +43,7 @@ export const adoptCommands = {
     },
     details: `
 The connection options are those that work with the cluster today; the endpoints default to the topology's nodes. A
-verified snapshot is saved in the current directory first. To resume after an interruption, run the same command again.`,
+verified snapshot is saved first. To resume after an interruption, run the same command again.`,
     examples: [
       'adopt take --dry-run',
       'adopt take etcd1 --cacert ca.pem --cert client.pem --key client-key.pem',

@@ -74,7 +74,7 @@ export function canaryOptions(verb: 'restart' | 'upgrade') {
 
 export const snapshotPathOption = stringOption(
   '--snapshot <file>',
-  'snapshot path (default: a new file in the current directory)',
+  'snapshot path (default: a new file in the state directory)',
 );
 
 /** For commands that read from the backup bucket. */

@@ -22,11 +22,8 @@ import { withoutNodes } from '../rolling/plan/next-member.js';
 import type { PlannedUpgrade } from './plan/plan-stages.js';
 import type { ConvergeRequest } from './request.js';
 
-export function convergeUpgradeChange(
-  context: CommandContext,
-  { canary, snapshotDirectory, resume }: ConvergeRequest,
-) {
-  const snapshot = { file: undefined, directory: snapshotDirectory, from: undefined };
+export function convergeUpgradeChange(context: CommandContext, { canary, resume }: ConvergeRequest) {
+  const snapshot = { file: undefined, from: undefined };
   return upgradeChange(context, { canary, snapshot, resume });
 }
 
@@ -109,8 +106,6 @@ export async function previewUpgrade(
   if (mayRehearse && isOnHosts)
     warnings.push(...((await convergeUpgradeChange(context, request).rehearse!(plan, facts)) ?? []));
   else warnings.push(...plan.warnings.map((warning) => `warning: ${warning}`));
-  if (plan.steps.some(({ kind }) => kind === 'snapshot'))
-    warnings.push(`the snapshot will be saved in ${request.snapshotDirectory}`);
   return { upgrade: { kind: 'planned', plan, target: facts.target }, warnings };
 }
 

@@ -25,8 +25,6 @@ export interface ConvergeRequest extends SshAccess {
   readonly recoveryFile: string | undefined;
   /** Every node in the file, with its ssh destination. */
   readonly targets: readonly InstallTarget[];
-  /** Where an etcd upgrade saves its snapshot. */
-  readonly snapshotDirectory: string;
   readonly dryRun: boolean;
   /** Whether a lost host may be replaced. `unconfirmed` means that `--yes` was given without `--confirm`. */
   readonly replacement: 'allowed' | 'unconfirmed';

@@ -6,7 +6,7 @@ import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 
 const unfinishedName =
-  /^(ca|admin|link|cfssl|etcd|releases|nodes|tokens|converge-file|audit\.jsonl|commit\.json|snapshots\.json|(backup-key|backup-receipt|local-receipt|state-versions|s3-owner|before-adoption)\.json|bootstrap.*\.json)$/;
+  /^(ca|admin|link|cfssl|etcd|releases|nodes|tokens|safety-snapshots|converge-file|audit\.jsonl|commit\.json|snapshots\.json|(backup-key|backup-receipt|local-receipt|state-versions|s3-owner|before-adoption)\.json|bootstrap.*\.json)$/;
 
 /**
  * Matches directory entries that `init` can ignore: the coordinator's lock files, its temporary files, anything an

@@ -33,6 +33,15 @@ export const savedSnapshotSchema = z.strictObject({
 });
 export type SavedSnapshotEntry = z.infer<typeof savedSnapshotSchema>;
 
+/** The folder for the snapshots that a command saves before a change. Exports and copies of the state omit it. */
+export const safetySnapshotFolder = 'safety-snapshots';
+
+/** The folder hides itself from Git, because the state directory may be in a checkout. */
+export async function makeSafetySnapshotFolder(state: StateDir): Promise<void> {
+  await state.makeDirectory(safetySnapshotFolder);
+  await state.write('*\n', safetySnapshotFolder, '.gitignore');
+}
+
 /** Returns the entries in the snapshot index, oldest first. */
 export async function savedSnapshots(state: StateDir): Promise<readonly SavedSnapshotEntry[]> {
   return (await state.json(z.array(savedSnapshotSchema), fileName)) ?? [];

@@ -31,7 +31,7 @@ export async function adoptTakeHandler(
   const cluster = await openCluster(context.stateDir);
   await checkTopologyFile(file, cluster);
   const change = takeoverChange(context, {
-    ...{ node, dryRun, yes, allowDowntime, topologyFile: file, directory: process.cwd() },
+    ...{ node, dryRun, yes, allowDowntime, topologyFile: file, snapshotFile: options.snapshot },
     drop: options.drop?.match(/[^,\s]+/g) ?? [],
     connection: await connectionTo(cluster, options),
   });

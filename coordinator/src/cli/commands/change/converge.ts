@@ -92,7 +92,6 @@ async function requestOf(flags: CliOptions<'apply'>, stateDir: string): Promise<
     targets: resolveInstallTargets(nodeAddressesOf(reading.topology), [], flags.hosts),
     settings: { options: checkedSshOptions(flags.sshOptions), configFile: flags.sshConfig, user: flags.user },
     packages: await readPackageFiles(flags.packages),
-    snapshotDirectory: process.cwd(),
     resume: suggestedApplyCommand(),
   };
 }

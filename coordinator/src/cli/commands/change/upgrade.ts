@@ -16,7 +16,7 @@ export async function upgradeHandler(
 ): Promise<CommandView> {
   const change = upgradeChange(context, {
     canary: flags.canary === undefined ? undefined : { node: flags.canary, soakMs: flags.soakMs },
-    snapshot: { file: flags.snapshot, directory: process.cwd(), from: undefined },
+    snapshot: { file: flags.snapshot, from: undefined },
     resume: `${coordinator()} upgrade${flags.yes ? ' --yes' : ''}`,
   });
   const { kind, plan, observed, steps, notes } = await runChange(context, change, flags);

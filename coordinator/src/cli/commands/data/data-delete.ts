@@ -27,7 +27,7 @@ export async function dataDeleteHandler(
       ...flags.prefixes,
       ...(flags.preset === undefined ? [] : kubernetes.resetPrefixPresets[flags.preset]),
     ],
-    snapshot: { file: flags.snapshot, directory: process.cwd(), from: undefined },
+    snapshot: { file: flags.snapshot, from: undefined },
   });
   const outcome = await runChange(context, change, {
     ...flags,

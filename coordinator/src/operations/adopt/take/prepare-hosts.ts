@@ -13,7 +13,7 @@ import { runOnAllAgents } from '../../../cluster/link/connect.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { downloadSnapshot } from '../../backup/snapshots/save-snapshot.js';
 import {
-  resolveSnapshotDestination,
+  prepareSnapshotDestination,
   type TakenSnapshot,
   verifyTakenSnapshot,
 } from '../../backup/snapshots/take-snapshot.js';
@@ -86,12 +86,12 @@ export async function saveVerifiedSnapshot(
   cluster: Cluster,
   connection: ForeignConnection,
   members: readonly DiscoveredMember[],
-  directory: string,
+  file: string | undefined,
   progress: Progress,
 ): Promise<TakenSnapshot> {
   const follower = members.find(({ id, endpoint }) => endpoint.status?.leader !== id);
   const { node, endpoint } = follower ?? members[0]!;
-  const target = await resolveSnapshotDestination(cluster, { file: undefined, directory, from: undefined });
+  const target = await prepareSnapshotDestination(cluster, { file, from: undefined });
   const client = openForeignClient(endpoint.url, connection, readMsMax);
   const allKeys = { from: Uint8Array.of(0), end: 'toLast', countOnly: true } as const;
   const saved = await progress

@@ -53,7 +53,6 @@ async function setUp(taken: string[] = []) {
     const plan = { nodes: allNodes, installs: [], completes: true, warnings: [], ...request };
     const change = takeoverChange(context, {
       connection,
-      directory,
       yes,
       topologyFile: join(directory, 'cluster.yaml'),
       dryRun: false,

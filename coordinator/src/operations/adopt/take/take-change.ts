@@ -28,8 +28,8 @@ export interface TakeoverOptions extends TakeoverRequest {
   readonly connection: ForeignConnection;
   readonly dryRun: boolean;
   readonly yes: boolean;
-  /** Where to save the snapshot. */
-  readonly directory: string;
+  /** Where to save the snapshot, if not in the state directory. */
+  readonly snapshotFile?: string | undefined;
   /** Where to write the operator's copy of the derived topology. */
   readonly topologyFile: string;
 }
@@ -98,7 +98,7 @@ export function takeoverChange(
 
 async function execute(
   context: CommandContext,
-  { connection, directory, topologyFile }: TakeoverOptions,
+  { connection, snapshotFile, topologyFile }: TakeoverOptions,
   { nodes, installs, completes }: TakeoverPlan,
   observed: TakeoverObservation,
   operation: AuditedSteps,
@@ -130,7 +130,7 @@ async function execute(
         ensureEtcdLogin(cluster.state, cluster.topology, links, connection),
       );
       snapshot = await operation.step('save a snapshot', async () => {
-        const saved = await saveVerifiedSnapshot(cluster, connection, members, directory, progress);
+        const saved = await saveVerifiedSnapshot(cluster, connection, members, snapshotFile, progress);
         for (const line of formatFindings(saved.file, saved)) terminal.show(line);
         return saved.file;
       });

@@ -2,7 +2,8 @@
  * Streams a snapshot from one member to a temporary file. Syncs the file, verifies its checksum and reads its revision
  * before renaming it into place. Removes the partial file on failure.
  */
-import { join } from 'node:path';
+
+import { basename, join } from 'node:path';
 import { EtcdError, type SnapshotClient, SnapshotDigest } from '@etcd-agent/etcd';
 import { FileError, grpcStream, type UnnamedFile } from '@etcd-agent/platform';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
@@ -13,6 +14,7 @@ import { Failure } from '../../../base/failure.js';
 import { type AppendableFile, localDisk } from '../../../base/local-disk.js';
 import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import type { AdminCredentials } from '../../../cluster/members/probe-members.js';
+import { safetySnapshotFolder } from '../../../store/state/saved-snapshots.js';
 import { readSnapshotBackend } from './snapshot-file.js';
 
 /** Idle timeout for the download. Detects a hung member or a dead connection. */
@@ -194,5 +196,6 @@ function asFailure(error: unknown, { node, endpoint, directory, signal }: Omit<D
 }
 
 function localDiskFullAdvice({ directory }: { directory: string }): Remedy {
-  return { next: `free up disk space (df ${directory}), or save the file to another disk` };
+  const how = basename(directory) === safetySnapshotFolder ? ' with --snapshot FILE' : '';
+  return { next: `free up disk space (df ${directory}), or save the file to another disk${how}` };
 }

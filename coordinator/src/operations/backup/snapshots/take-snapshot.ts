@@ -10,7 +10,12 @@ import { system } from '../../../base/system.js';
 import { withAgent } from '../../../cluster/agents/query-agents.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
-import { type SavedSnapshotEntry, tryUpdateSnapshotIndex } from '../../../store/state/saved-snapshots.js';
+import {
+  makeSafetySnapshotFolder,
+  type SavedSnapshotEntry,
+  safetySnapshotFolder,
+  tryUpdateSnapshotIndex,
+} from '../../../store/state/saved-snapshots.js';
 import { findSnapshotSourceMember } from './find-source.js';
 import { type SnapshotSourceMember, sourceRoleLabels } from './plan/pick-source.js';
 import { saveSnapshot } from './save-snapshot.js';
@@ -26,7 +31,8 @@ const percentStep = 10;
 export interface TakeSnapshotRequest {
   /** The output path. Defaults to a generated file name in `directory`. */
   readonly file: string | undefined;
-  readonly directory: string;
+  /** Defaults to a private folder in the state directory. Set it only if saving the file is the command's purpose. */
+  readonly directory?: string;
   /** The node to take the snapshot from. Chosen automatically by default. */
   readonly from: string | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -48,7 +54,7 @@ export async function takeSnapshot(
   progress: Progress,
 ): Promise<TakenSnapshot> {
   const source = await findSnapshotSourceMember(cluster, what.from);
-  const { directory, nameOf } = await resolveSnapshotDestination(cluster, what);
+  const { directory, nameOf } = await prepareSnapshotDestination(cluster, what);
   const saved = await progress.phase(
     `Save a snapshot from ${source.name} (${sourceRoleLabels[source.role]})`,
     async (report) =>
@@ -108,16 +114,34 @@ async function note(
   return unlisted === undefined ? {} : { unlisted };
 }
 
+interface SnapshotDestination {
+  readonly directory: string;
+  readonly nameOf: (revision: string) => string;
+}
+
+/** Like `resolveSnapshotDestination`, but also creates the default directory. */
+export async function prepareSnapshotDestination(
+  cluster: Cluster,
+  request: TakeSnapshotRequest,
+): Promise<SnapshotDestination> {
+  if (request.file === undefined && request.directory === undefined)
+    await makeSafetySnapshotFolder(cluster.state);
+  return resolveSnapshotDestination(cluster, request);
+}
+
 /** Determines where to save the snapshot. Throws Failure if the file already exists or its directory is missing. */
 export async function resolveSnapshotDestination(
-  { topology }: Cluster,
-  { file, directory }: TakeSnapshotRequest,
-): Promise<{ directory: string; nameOf: (revision: string) => string }> {
+  { topology, state }: Cluster,
+  { file, directory: requested }: TakeSnapshotRequest,
+): Promise<SnapshotDestination> {
   const path = file === undefined ? undefined : resolve(file);
+  const directory = path === undefined ? requested : dirname(path);
+  if (directory === undefined)
+    return { directory: state.file(safetySnapshotFolder), nameOf: named(topology.name) };
   const [at, status] = await Promise.all([
     // If only the file is inaccessible, writing it reports the error.
     path === undefined ? undefined : statIfExists(path).catch(ignoreErrors(Failure)),
-    statIfExists(path === undefined ? directory : dirname(path)),
+    statIfExists(directory),
   ]);
   // If the path is a directory, save the snapshot there under a generated name.
   if (path !== undefined && at?.isDirectory() === true)
@@ -131,12 +155,10 @@ export async function resolveSnapshotDestination(
   if (status?.isDirectory() !== true)
     throw new Failure({
       exit: 'usage',
-      what: `no such directory: ${path === undefined ? directory : dirname(path)}`,
+      what: `no such directory: ${directory}`,
       ...refusalAdvice.noDirectory(),
     });
-  return path === undefined
-    ? { directory, nameOf: named(topology.name) }
-    : { directory: dirname(path), nameOf: () => basename(path) };
+  return { directory, nameOf: path === undefined ? named(topology.name) : () => basename(path) };
 }
 
 function named(cluster: string): (revision: string) => string {

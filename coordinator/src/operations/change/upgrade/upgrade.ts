@@ -130,6 +130,7 @@ async function executeStep(
           await takeSnapshot(cluster, snapshot, progress),
           progress,
         );
+        context.terminal.show(`the data from before the upgrade is saved in ${saved.file}`);
         for (const line of formatFindings(saved.file, saved)) context.terminal.show(line);
         return saved;
       });
