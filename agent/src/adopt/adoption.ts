@@ -69,7 +69,8 @@ export class Adoption {
     const journal = await currentTakeover(this.host);
     const undoProblem =
       journal &&
-      ((await takeoverRollbackBlocker(this.host, journal)) ?? (await boundUnitProblem(this.host, journal)));
+      ((await takeoverRollbackBlocker(this.host, this.system, journal)) ??
+        (await boundUnitProblem(this.host, journal)));
     return { stage: journal?.stage ?? 'none', isBusy, undoProblem: undoProblem ?? null };
   }
 
@@ -161,7 +162,7 @@ export class Adoption {
 
   private restore(journal: TakeoverJournal, { mutex }: Loops, mayRefuse = false): Promise<void> {
     return mutex.run(async () => {
-      const problem = mayRefuse ? await takeoverRollbackBlocker(this.host, journal) : undefined;
+      const problem = mayRefuse ? await takeoverRollbackBlocker(this.host, this.system, journal) : undefined;
       if (problem !== undefined) throw new Fault('refused', `cannot undo the takeover: ${problem}`);
       await rollBackTakeover(this.host, this.system, journal).catch((error: unknown) => {
         this.recoverLater();

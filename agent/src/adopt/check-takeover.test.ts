@@ -43,8 +43,9 @@ async function problems({
   wal = 'data/member/wal',
   etcdUser = 'etcd',
   hasOperation = false,
+  environment = '',
 }) {
-  const { fake, host, system, spec } = bareHost({ 'bin/etcd': '', 'wal-disk/segment': '' });
+  const { fake, host, system, spec } = bareHost({ 'bin/etcd': '', 'wal-disk/segment': '', env: environment });
   vi.spyOn(binaries, 'binaryVersionAt').mockResolvedValue(onDisk);
   if (hasOperation)
     vi.spyOn(managed, 'previousSpec').mockResolvedValue({ ...spec, hold: { id: 'one' } as never });
@@ -53,7 +54,7 @@ async function problems({
     services: { kind: 'process' },
     accounts: { lookupAccount: async () => ({ kind: 'missing' }) },
   });
-  const running = { program: fake.path('bin/etcd'), launcher: unit, files: [] };
+  const running = { program: fake.path('bin/etcd'), launcher: unit, files: [{ path: fake.path('env') }] };
   const found = { ...fake, running, walDir: fake.path(wal) };
   return (await checkTakeover(host, system, found as never, '3.5.16')).problems;
 }
@@ -66,6 +67,7 @@ test.each([
   ['a restart would change the version', { onDisk: '3.6.0' }],
   ['etcd uses the WAL in', { wal: 'wal-disk' }],
   ['there is no user', { etcdUser: 'database' }],
+  ['would split the cluster', { environment: 'ETCD_FORCE_NEW_CLUSTER=true' }],
   ['did not finish operation', { hasOperation: true }],
 ])('a takeover is blocked with the reason "%s"', async (why, situation) => {
   expect(await problems(situation)).toMatchObject([{ why: expect.stringContaining(why) }]);

@@ -9,6 +9,7 @@ import { unmountedWalDisk } from '../member/data/file-systems.js';
 import { walPathOf } from '../member/data/wal-links.js';
 import { inspectHost } from '../member/inspect/inspect-host.js';
 import { findBinary, previousBinary } from './binary.js';
+import { findForceNewCluster } from './force-new-cluster.js';
 import { goRuntimeWarnings } from './go-runtime.js';
 import type { PreviousLauncher } from './journal.js';
 import { managedMemberProblems, previousSpec } from './managed-member.js';
@@ -73,7 +74,7 @@ export async function checkTakeover(
       previous,
     };
   return {
-    problems: problems.flat(),
+    problems: [...problems.flat(), ...(await rollbackProblems(host, { unitDirectory }, found))],
     warnings: [
       ...dropIns.map((path) => `${path} conflicts with the agent's drop-in and is moved aside`),
       ...(await goRuntimeWarnings(host.files, found.running.files, dropIns)),
@@ -81,6 +82,22 @@ export async function checkTakeover(
     hasBinary: binary !== undefined,
     walDisk: sharedDisk === undefined ? walDisk : null,
   };
+}
+
+async function rollbackProblems(
+  host: AgentHost,
+  system: Pick<AdoptionSystem, 'unitDirectory'>,
+  { launcher, running }: DiscoveredEtcd,
+): Promise<Problem[]> {
+  const startFiles = running.files.map(({ path }) => path);
+  const path = await findForceNewCluster(host, system, { launcher, saved: [] }, startFiles);
+  if (path === undefined) return [];
+  return [
+    {
+      why: `${path} enables force-new-cluster, so a rollback or adopt undo would split the cluster`,
+      fix: `remove force-new-cluster from ${path}, and run systemctl daemon-reload`,
+    },
+  ];
 }
 
 async function unitProblems(

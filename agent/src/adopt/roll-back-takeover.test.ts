@@ -29,12 +29,12 @@ test.each<[string, (fake: FakeHost, host: AgentHost) => unknown]>([
 });
 
 test("another cluster's WAL blocks a rollback, unless the agent's start conditions stay in effect", async () => {
-  const { fake, host } = bareHost();
+  const { fake, host, system } = bareHost();
   const journal = { ...emptyJournal(fake), clusterId: 'a'.repeat(16) };
-  expect(await takeoverRollbackBlocker(host, journal)).toContain('has no WAL');
-  expect(await takeoverRollbackBlocker(host, { ...journal, wasManaged: true })).toBeUndefined();
+  expect(await takeoverRollbackBlocker(host, system, journal)).toContain('has no WAL');
+  expect(await takeoverRollbackBlocker(host, system, { ...journal, wasManaged: true })).toBeUndefined();
   await host.heal.saveJournal(repair());
-  expect(await takeoverRollbackBlocker(host, { ...journal, wasManaged: true })).toContain('repaired');
+  expect(await takeoverRollbackBlocker(host, system, { ...journal, wasManaged: true })).toContain('repaired');
 });
 
 test("a repeated rollback deletes the agent's credentials and state without interrupting the previous etcd", async () => {
@@ -96,9 +96,9 @@ test.each([
 
 test('a WAL on another device counts as replaced, even with the same inode number', async () => {
   const fake = fakeHost({ launcher: 'etcd3.service', walDir: 'wal-disk', files: {} });
-  const { host } = fake.agent();
+  const { host, system } = fake.agent();
   const { stat } = host.files;
   host.files.stat = async (path) =>
     path === fake.path('data/member/wal') ? Object.assign(await stat(fake.walDir), { dev: -1 }) : stat(path);
-  expect(await takeoverRollbackBlocker(host, emptyJournal(fake))).toContain('replaced the WAL');
+  expect(await takeoverRollbackBlocker(host, system, emptyJournal(fake))).toContain('replaced the WAL');
 });

@@ -8,6 +8,7 @@ import { readWal } from '../member/data/data-dir.js';
 import { databasePath } from '../member/data/read-database.js';
 import { walPathOf } from '../member/data/wal-links.js';
 import { gracefulStopMsMax } from '../member/service/stop-deadlines.js';
+import { findForceNewCluster } from './force-new-cluster.js';
 import { removeTakeoverJournal, saveTakeoverJournal, type TakeoverJournal } from './journal.js';
 import { restoreManagedMember } from './managed-member.js';
 import { chownData, originalOwner, restorePath } from './saved-paths.js';
@@ -29,7 +30,7 @@ export async function rollBackTakeover(
   // If the drop-in does not exist, a running etcd.service already uses the previous configuration.
   if (units === undefined || (await files.exists(managedDropInPath(units))))
     await services.stop(gracefulStopMsMax);
-  const problem = await takeoverRollbackBlocker(host, journal);
+  const problem = await takeoverRollbackBlocker(host, system, journal);
   if (problem !== undefined) throw new Fault('refused', problem);
 
   await heal.forget();
@@ -79,13 +80,22 @@ export async function removeEtcdCredentials({ files, paths }: AgentHost): Promis
     for (const name of await files.list(directory)) await files.remove(join(directory, name));
 }
 
-/** The previous launcher has no start conditions, so it would start on an empty directory or with an outdated WAL. */
+/**
+ * The previous launcher has no start conditions, so it would start on an empty directory, with an outdated WAL, or as a
+ * new cluster.
+ */
 export async function takeoverRollbackBlocker(
-  { files, heal }: AgentHost,
-  { clusterId, dataDir, walDir, wasManaged }: TakeoverJournal,
+  host: AgentHost,
+  system: AdoptionSystem,
+  journal: TakeoverJournal,
 ): Promise<string | undefined> {
+  const { files, heal } = host;
+  const { clusterId, dataDir, walDir, wasManaged } = journal;
   if ((await heal.journal()) !== undefined) return 'its member is being repaired';
   if (wasManaged) return undefined;
+  const forcing = await findForceNewCluster(host, system, journal);
+  if (forcing !== undefined)
+    return `the previous etcd would split the cluster; remove force-new-cluster from ${forcing}`;
   const wal = await readWal(files, walDir).catch(ignoreErrors(FileError));
   if (wal?.kind !== 'present' || wal.clusterId !== clusterId)
     return `${walDir} has no WAL of cluster ${clusterId}`;

@@ -2,7 +2,7 @@
 
 import type { EtcdFacts, InspectionFacts } from './facts.js';
 import { type InspectionFinding, inspectionFinding } from './finding-catalog.js';
-import { etcdSettingValue, type MatchedMember } from './match-members.js';
+import { etcdSettingValue, isSettingEnabled, type MatchedMember } from './match-members.js';
 
 /** Settings that must be the same on every member, with etcd's defaults. */
 const clusterWide = {
@@ -107,8 +107,7 @@ function* evaluateEtcd(node: string, etcd: EtcdFacts): Generator<InspectionFindi
   const unknown = ignored(({ why }) => why === 'unknown');
   if (unknown !== '') yield inspectionFinding('settingIgnored', node, `etcd does not recognize ${unknown}`);
   for (const name of ['ETCD_FORCE_NEW_CLUSTER', 'ETCD_UNSAFE_NO_FSYNC'])
-    if (/^(1|t|true)$/i.test(etcdSettingValue(etcd, name) ?? ''))
-      yield inspectionFinding('settingUnsafe', node, `${name} is enabled`);
+    if (isSettingEnabled(etcd, name)) yield inspectionFinding('settingUnsafe', node, `${name} is enabled`);
 
   for (const { path, kind, mode, isWorldReadable } of etcd.keys) {
     if (kind === 'ca')

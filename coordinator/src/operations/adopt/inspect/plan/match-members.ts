@@ -69,3 +69,8 @@ export function isLocalOnlyUrl(url: string): boolean {
   const host = parseHostPort(url)?.host;
   return host === undefined || isLoopback(host) || isWildcard(host);
 }
+
+/** Accepts the spellings of a flag, and those of YAML 1.1, in which etcd reads its configuration file. */
+export function isSettingEnabled(etcd: EtcdFacts | undefined, name: string): boolean {
+  return /^(1|t|true|y|yes|on)$/i.test(etcdSettingValue(etcd, name) ?? '');
+}

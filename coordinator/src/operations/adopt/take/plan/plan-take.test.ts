@@ -111,6 +111,12 @@ describe('the topology that adopt take derives from an existing cluster', () => 
 });
 
 describe('adoption checks', () => {
+  test.each(['true', '1', 'yes'])('refuse force-new-cluster=%s, even with --drop', (value) => {
+    const drop = ['force-new-cluster'];
+    expect(refused(withSetting('ETCD_FORCE_NEW_CLUSTER', value), { drop })).toEqual(['etcd1']);
+    expect(plan(withSetting('ETCD_FORCE_NEW_CLUSTER', 'false')).completes).toBe(true);
+  });
+
   const manifest = '/etc/kubernetes/manifests/etcd.yaml';
   const changed = withEtcd(() => ({
     files: [{ path: '/etc/etcd.env', role: 'environment', isChanged: true }],

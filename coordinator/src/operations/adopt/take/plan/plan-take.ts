@@ -96,7 +96,10 @@ export function planTakeover(
   };
 }
 
-/** Options that applications cannot notice, or that matter only for the first start of a member. */
+/**
+ * Options that applications cannot notice, or that matter only for the first start of a member. An enabled
+ * force-new-cluster has been refused already.
+ */
 const harmless =
   /^ETCD_(LOG.*|ENABLE_LOG_ROTATION|DEBUG|DISCOVERY.*|PROXY.*|PRE_VOTE|INITIAL_.*|SOCKET_REUSE_.*|STRICT_RECONFIG_CHECK|FORCE_NEW_CLUSTER|UNSAFE_NO_FSYNC|V2_DEPRECATION|SELF_SIGNED_CERT_VALIDITY|(PEER_)?(AUTO_TLS|CLIENT_(CERT|KEY)_FILE)|EXPERIMENTAL_INITIAL_CORRUPT_CHECK|MAX_(WALS|SNAPSHOTS))$/;
 

@@ -5,7 +5,7 @@ import { rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 import type { InspectionFacts } from '../../inspect/plan/facts.js';
 import type { InspectionFinding } from '../../inspect/plan/finding-catalog.js';
-import type { MatchedMember } from '../../inspect/plan/match-members.js';
+import { isSettingEnabled, type MatchedMember } from '../../inspect/plan/match-members.js';
 import { planInspection } from '../../inspect/plan/plan-inspection.js';
 
 export interface TakeoverProblem {
@@ -60,7 +60,7 @@ export function requireAdoptableMembers(
       why: id === 'stackedControlPlane' ? `${message}. ${consequence}` : message,
       fix: fix!,
     }));
-  refuseTakeoverProblems([...problems, ...members.flatMap(memberProblems)]);
+  refuseTakeoverProblems([...members.flatMap(memberProblems), ...problems]);
   refuseTakeoverProblems([
     ...members
       .filter(({ etcd }) => etcd === undefined)
@@ -93,6 +93,13 @@ function memberProblems({ label, host, etcd, endpoint }: MatchedMember): Takeove
       node,
       why: `etcd ${version.text} is not supported`,
       fix: 'Upgrade etcd first, or copy its data into a new cluster with the migrate command.',
+    });
+  // The agent never passes the option on, but a rollback restarts the previous launcher.
+  if (isSettingEnabled(etcd, 'ETCD_FORCE_NEW_CLUSTER'))
+    problems.push({
+      node,
+      why: 'force-new-cluster is enabled, so a restart, a rollback or adopt undo would split the cluster',
+      fix: "Before any restart, remove force-new-cluster from etcd's configuration and run systemctl daemon-reload. Then restart that member.",
     });
   if (etcd?.launcher.kind === 'container')
     problems.push({
