@@ -20,7 +20,7 @@ export { connectKeyClient } from './client/etcd3-keys.js';
 export { connectForeignEtcd, type ForeignEtcdClient } from './client/foreign-client.js';
 export { hashAtRevision } from './client/hash-at-revision.js';
 export { clearAuthTokens, formatLogin, type Login, parseLogin } from './client/login-session.js';
-export { connectMemberClient, type EtcdReader, healthKey } from './client/member-client.js';
+export { alarmsInStatus, connectMemberClient, type EtcdReader, healthKey } from './client/member-client.js';
 export type { RangePage } from './client/read-range.js';
 export type { EtcdConnection } from './client/rpc.js';
 export { compareKeyspaces, type KeyspaceSource } from './client/scan/compare-keyspaces.js';

@@ -223,6 +223,13 @@ describe.each(sampledEtcdVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.1
       await expectKind(admin(0).put('a', 'b'), 'alarmed');
       await expectKind(admin(0).lock('/guard/alarm', 'a', 5), 'alarmed');
       await admin(0).linearizableRead();
+      const before = await admin(0).status();
+      await admin(0).alarms();
+      if (!version.startsWith('3.3.')) expect((await admin(0).status()).raftIndex).toBe(before.raftIndex);
+      await admin(0).barrier();
+      const after = await admin(0).status();
+      expect(Number(after.raftIndex)).toBeGreaterThan(Number(before.raftIndex));
+      expect(after.revision).toBe(before.revision);
       await admin(0).disarm({ memberId: type === 'NOSPACE' ? unknownId : memberId, type });
       // Only the specified alarm is cleared.
       expect(await admin(1).alarms()).toEqual([alarm]);

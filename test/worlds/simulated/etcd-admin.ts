@@ -130,6 +130,7 @@ export function simulatedAdmin(world: EtcdWorld, connection: SimClientOptions): 
     isAuthEnabled: async () => false,
     alarms: () =>
       call(service.propose({ kind: 'nothing' }, (_, server): Alarm[] => [...server.disk!.applied.alarms])),
+    barrier: () => call(service.propose({ kind: 'nothing' }, () => {})),
     disarm: (alarm) => call(service.disarmAlarm(alarm)),
     memberAdd: (peerURLs, role: Member['role']) => call(service.memberAdd(peerURLs, role)),
     memberRemove: (id) => call(service.memberRemove(id)),

@@ -87,6 +87,7 @@ export class FakeCluster {
         }),
       delete: (key) => request('delete', () => ({ deleted: Number(this.keys.delete(key)) })),
       alarms: () => request('alarms', () => this.alarms),
+      barrier: () => request('barrier', () => {}),
       disarm: (alarm) =>
         request('disarm', () => {
           this.alarms = this.alarms.filter((each) => each !== alarm);

@@ -39,8 +39,10 @@ export interface EtcdAdmin {
   linearizableRead(): Promise<{ readonly tookMs: number; readonly permitted: boolean }>;
   /** Requires quorum. If authentication is enabled, etcd logs the call as a failed login. */
   isAuthEnabled(): Promise<boolean>;
-  /** Lists the active alarms of the whole cluster, as seen by this member. */
+  /** Lists the active alarms of the whole cluster. Requires quorum, and the same access as `status`. */
   alarms(): Promise<Alarm[]>;
+  /** Commits a raft entry that changes nothing, and returns once this member has applied it. Requires the root role. */
+  barrier(): Promise<void>;
   /** Clears only the given alarm. */
   disarm(alarm: Alarm): Promise<void>;
   /**

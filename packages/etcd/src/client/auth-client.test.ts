@@ -31,6 +31,7 @@ test('an existing root user keeps its password, and gets the missing role', asyn
 
 test.each([
   ['3.4.37', 'AuthStatus'],
+  ['3.5.4', 'AuthStatus'],
   ['3.5.30', 'Authenticate'],
 ])('on etcd %s, the state of authentication is read without %s', async (version, method) => {
   const { etcd, client } = setUp(version);

@@ -1,7 +1,7 @@
 /**
  * A client for one member of a cluster that we do not manage: etcd 3.2 to 3.7, over http or https, with a
  * client certificate, a password or neither. Only `addAdministrator` and `deleteUser` change data. However, etcd
- * sends some reads through raft, which advances the raft index: a successful login, `alarms` and `users`.
+ * sends some reads through raft, which advances the raft index: a successful login, `users` and, before etcd 3.4, `alarms`.
  */
 import type { LeaseReader, StoredKey } from '../keys/key-client.js';
 import { singleKeyRange } from '../keys/key-range.js';

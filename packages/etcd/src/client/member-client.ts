@@ -6,7 +6,8 @@
 
 import { type ClusterId, clusterIdFromUint64, type MemberId, memberIdFromUint64, uint64Of } from '../ids.js';
 import { encodeMessage, type ProtobufMessage } from '../protobuf.js';
-import type { EtcdAdmin, EtcdError, Member, MemberStatus } from './admin.js';
+import { isAtLeast, parseEtcdVersion } from '../versions/versions.js';
+import { type Alarm, type EtcdAdmin, EtcdError, type Member, type MemberStatus } from './admin.js';
 import { readRecords } from './read-range.js';
 import { type EtcdConnection, openRpc, type Rpc, type RpcChannelFactory } from './rpc.js';
 
@@ -16,7 +17,15 @@ export interface EtcdMemberClient
   extends EtcdReader,
     Pick<
       EtcdAdmin,
-      'alarms' | 'disarm' | 'hashKV' | 'preload' | 'records' | 'moveLeader' | 'compact' | 'defragment'
+      | 'alarms'
+      | 'barrier'
+      | 'disarm'
+      | 'hashKV'
+      | 'preload'
+      | 'records'
+      | 'moveLeader'
+      | 'compact'
+      | 'defragment'
     > {
   /**
    * Tests whether the cluster can commit writes by sending a no-op request through raft. Unlike a put, it does not
@@ -37,12 +46,8 @@ export function createMemberClient(rpc: Rpc): EtcdMemberClient {
     status: async () => statusIn(await rpc.call('Maintenance/Status')),
     linearizableRead: () => linearizableRead(rpc),
     memberList: async ({ linearizable }) => (await listMembers(rpc, linearizable)).members,
-    // An empty request lists all alarms, because the action defaults to GET and the alarm type to NONE.
-    alarms: async () =>
-      (await rpc.call('Maintenance/Alarm')).messages(2).map((alarm) => ({
-        memberId: memberIdFromUint64(alarm.uint64(1)),
-        type: alarmTypes[alarm.number(2)] ?? alarm.decimal(2),
-      })),
+    alarms: () => listAlarms(rpc),
+    barrier: () => commitBarrier(rpc),
     disarm: ({ memberId, type }) =>
       send('Maintenance/Alarm', encodeMessage(deactivate, idField(memberId), type === 'CORRUPT' ? 2n : 1n)),
     async hashKV(revision) {
@@ -79,6 +84,43 @@ export const healthKey = 'health';
  * that acquires the cluster lock.
  */
 const probeKey = '/etcd-agent/write-probe'.padEnd(100, '-');
+
+/**
+ * An alarm listing is a raft entry that does not advance the consistent index in etcd 3.5.3 and 3.5.4. If such a member
+ * takes its raft snapshot there and stops before the next write, it panics at every start (etcd-io/etcd#14419). Every
+ * member applies the entry, so it is sent only to releases that cannot share a cluster with those.
+ */
+async function listAlarms(rpc: Rpc): Promise<Alarm[]> {
+  // This proves the quorum, and brings the member up to date.
+  await linearizableRead(rpc);
+  const status = statusIn(await rpc.call('Maintenance/Status'));
+  const version = parseEtcdVersion(status.version);
+  if (version === undefined || isAtLeast(version, '3.4.0')) return alarmsInStatus(status);
+  // An empty request lists all alarms, because the action defaults to GET and the alarm type to NONE.
+  return (await rpc.call('Maintenance/Alarm')).messages(2).map((alarm) => ({
+    memberId: memberIdFromUint64(alarm.uint64(1)),
+    type: alarmTypes[alarm.number(2)] ?? alarm.decimal(2),
+  }));
+}
+
+/** Parses status errors such as `memberID:123 alarm:NOSPACE`, which etcd 3.4 and later report. */
+export function alarmsInStatus({ errors }: Pick<MemberStatus, 'errors'>): Alarm[] {
+  return errors.flatMap((text) => {
+    const type = /alarm:\s*(\w+)/.exec(text)?.[1];
+    const memberId = memberIdFromUint64(/memberID:\s*(\d+)/.exec(text)?.[1] ?? '0');
+    return type === undefined ? [] : [{ memberId, type }];
+  });
+}
+
+/**
+ * A role listing passes through raft, works during any alarm, and advances the consistent index on every member. In
+ * etcd 3.5.3, a denied request does not advance it, so a read first tests the credentials and logs in if necessary.
+ */
+async function commitBarrier(rpc: Rpc): Promise<void> {
+  if (!(await linearizableRead(rpc)).permitted)
+    throw new EtcdError('permissionDenied', rpc.endpoint, 'etcdserver: permission denied');
+  await rpc.call('Auth/RoleList');
+}
 
 async function linearizableRead(rpc: Rpc): ReturnType<EtcdAdmin['linearizableRead']> {
   const started = performance.now();

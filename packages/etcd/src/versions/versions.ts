@@ -57,8 +57,6 @@ export interface MinorFeatures {
   readonly memberListLinearizable: boolean;
   /** Whether etcd supports passwordless users, who authenticate with a client certificate. */
   readonly passwordless: boolean;
-  /** Whether the AuthStatus RPC is supported. */
-  readonly tellsAccess: boolean;
   /** Whether the HashKV RPC is supported. */
   readonly hashKV: boolean;
   /** Whether a keys-only range response includes each key's lease ID. */
@@ -88,6 +86,11 @@ export interface VersionFeatures extends MinorFeatures {
    * addition (`quorum`).
    */
   readonly addNeeds: 'everyVoter' | 'quorum';
+  /**
+   * Whether the AuthStatus RPC is safe. It crashes etcd 3.4 and older. In 3.5.3 and 3.5.4, it does not advance the
+   * consistent index, which can keep a member from starting.
+   */
+  readonly tellsAccess: boolean;
   /** Whether etcd exposes the backend quota as a metric. */
   readonly reportsQuota: boolean;
   /**
@@ -117,7 +120,6 @@ const since33: MinorFeatures = {
   etcdctlApiDefault: 2,
   memberListLinearizable: false,
   passwordless: false,
-  tellsAccess: false,
   hashKV: true,
   keysOnlyReportsLease: true,
   restorePrograms: ['etcdctl'],
@@ -146,7 +148,6 @@ const since35: MinorFeatures = {
   logger: 'zapOnly',
   gatewayPaths: ['/v3'],
   memberListLinearizable: true,
-  tellsAccess: true,
   restorePrograms: ['etcdutl', 'etcdctl'],
   minUpgradeSource: '3.5.32',
 };
@@ -255,6 +256,7 @@ export function featuresOf(version: EtcdVersion): VersionFeatures {
   return {
     ...row,
     addNeeds: addsWithQuorum(version) ? 'quorum' : 'everyVoter',
+    tellsAccess: isAtLeast(version, '3.5.5'),
     reportsQuota: isAtLeast(version, '3.3.9'),
     bumpRevision: bumpsRevision(version),
     sharesClientPort: isAtLeast(version, minor === '3.4' ? '3.4.25' : '3.5.8'),

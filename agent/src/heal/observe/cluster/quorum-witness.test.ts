@@ -19,7 +19,7 @@ const peerAt = (at: number) => (views[at] === undefined ? unreachablePeer(at) : 
 /** `states` has a letter for each member: serves (s), has no quorum (n), or is silent (-). */
 async function poll(states: string, afterMs = 1_000): Promise<void> {
   await vi.advanceTimersByTimeAsync(afterMs);
-  if (states[2] !== 's') node.etcd.failOn('alarms', 'deadline');
+  if (states[2] !== 's') node.etcd.failOn('barrier', 'deadline');
   const endpoints = node.etcd.observation().endpoints.map((each, at) => ({
     ...each,
     ...(states[at] !== 's' && { list: undefined }),
@@ -52,7 +52,7 @@ beforeEach(() => {
   barriers = 0;
   views = { 0: sight('silent') };
   node.etcd.beforeRequest = (method) => {
-    if (method !== 'alarms') return;
+    if (method !== 'barrier') return;
     barriers += 1;
     node.etcd.statuses[2] = { ...node.etcd.statuses[2], raftIndex: String(3 + barriers) };
   };
@@ -84,7 +84,7 @@ it('a healthy cluster gets no barrier', async () => {
 
 it('a barrier confirms an absence after one poll, and the record outlasts the quorum', async () => {
   await poll('s-s');
-  node.etcd.failOn('alarms', 'deadline');
+  node.etcd.failOn('barrier', 'deadline');
   await loseQuorum();
   expect(await witness.report()).toEqual({
     ageMs: 1_000,
@@ -141,7 +141,7 @@ describe('an absence is not confirmed', () => {
     ["the leader's agent has not polled yet", () => Object.assign(views, { 0: sight('unknown') })],
     ["the leader's agent is unreachable", () => delete views[0]],
     ["the member's own agent reports that it runs", () => Object.assign(views, { 1: { etcd: 'starting' } })],
-    ['the barrier is not committed', () => node.etcd.failOn('alarms', 'deadline')],
+    ['the barrier is not committed', () => node.etcd.failOn('barrier', 'deadline')],
     ['the witness is a learner', () => Object.assign(node.etcd.statuses, { 2: { isLearner: true } })],
     ['the member is a learner', () => node.etcd.members.splice(1, 1, member(1, { role: 'learner' }))],
     ['the witness is in another cluster', () => Object.assign(node.etcd.statuses, { 2: { clusterId: 'f' } })],
@@ -163,7 +163,7 @@ describe('after a barrier', () => {
   beforeEach(async () => {
     await poll('sss');
     await poll('s-s');
-    node.etcd.failOn('alarms', 'deadline');
+    node.etcd.failOn('barrier', 'deadline');
   });
 
   it('the member stays absent while its agent checks the disk after a boot', async () => {

@@ -74,8 +74,7 @@ export class QuorumWitness {
     const agreed = leader === undefined ? [] : this.tracker.agreedAbsences(views, leader);
     if (agreed.length === 0) return;
     const atMs = this.nowMs;
-    // This request passes through the raft log, and returns once the local member has applied it.
-    await admin.alarms();
+    await admin.barrier();
     const [after, members] = await Promise.all([admin.status(), admin.memberList({ linearizable: false })]);
     if (after.raftTerm !== before.raftTerm) return;
     const position = { term: after.raftTerm, index: after.raftIndex };

@@ -2,12 +2,12 @@
 
 import {
   type Alarm,
+  alarmsInStatus,
   EtcdError,
   effectiveQuota,
   isAtLeast,
   isHistoryCheckDue,
   isHistoryUncompacted,
-  memberIdFromUint64,
   parseEtcdVersion,
   singleKeyRange,
 } from '@etcd-agent/etcd';
@@ -193,16 +193,8 @@ function knownAuthorities(bundle = ''): string[] {
   }
 }
 
-/** Parses status errors such as `memberID:123 alarm:NOSPACE`. */
 function alarmsIn(endpoints: readonly EndpointFacts[]): Alarm[] {
-  const alarms = endpoints
-    .flatMap(({ status }) => status?.errors ?? [])
-    .flatMap((text) => {
-      const type = /alarm:\s*(\w+)/.exec(text)?.[1];
-      return type === undefined
-        ? []
-        : [{ type, memberId: memberIdFromUint64(/memberID:\s*(\d+)/.exec(text)?.[1] ?? '0') }];
-    });
+  const alarms = endpoints.flatMap(({ status }) => (status === null ? [] : alarmsInStatus(status)));
   return [...new Map(alarms.map((alarm) => [`${alarm.memberId} ${alarm.type}`, alarm])).values()];
 }
 
