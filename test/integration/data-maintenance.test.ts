@@ -134,6 +134,8 @@ describe(`data and maintenance commands on etcd ${version}`, () => {
     await writer.waitForWrites(1);
     const written = await writer.stop();
     expect(done).toMatchObject({ outcome: 'deleted', deleted: 302, left: 0 });
+    // Like etcdctl del --prefix, the preset also matches /openshift.iox/b.
+    expect(done.counts[0]).toMatchObject({ prefix: '/openshift.io', keys: 2 });
     expect(existsSync(snapshot)).toBe(true);
     // A write that timed out after one second may still have been applied.
     const { total } = await runJson(['data', 'list', '/others']);

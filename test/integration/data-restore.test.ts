@@ -5,6 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connectKeyClient, type KeyClient, prefixRange } from '@etcd-agent/etcd';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { runSuggestedCommand } from '../support/advice.js';
 import {
   type EtcdVersion,
   expectExit,
@@ -153,7 +154,7 @@ function defineTests(mode: 'require' | 'identify', version: EtcdVersion): void {
       await etcdctl('put', '/app/small/1', 'concurrent');
       await etcdctl('del', '/app/small/2');
     });
-    expect(result).toMatchObject({ code: 0, created: 37, overwritten: 1, conflicts: 3 });
+    expect(result).toMatchObject({ code: 3, created: 37, overwritten: 1, conflicts: 3 });
     const { '/app/small/2': _, ...expected } = original;
     expect(await contents('/app')).toEqual({
       ...expected,
@@ -161,6 +162,47 @@ function defineTests(mode: 'require' | 'identify', version: EtcdVersion): void {
       '/app/small/1': 'concurrent',
       '/app/new': 'new',
     });
+  });
+
+  test('a prefix without a final slash changes its siblings only with --with-siblings', async () => {
+    const before = { '/s/size': '1', '/s/size-max': '1', '/s/db1/a': '1', '/s/db10/a': '1' };
+    await create(before);
+    const source = ['--revision', await currentRevision(), '--overwrite', ...confirmed];
+    for (const key of ['/s/size', '/s/size-max']) await etcdctl('put', key, '2');
+    const refused = await cluster.coordinator(['data', 'restore', '/s/size', ...source]);
+    expectExit(refused, 6, '/s/size-max');
+    expectExit(await runSuggestedCommand(refused, ...confirmed), 0);
+    expect(await contents('/s/size')).toEqual({ '/s/size': '1', '/s/size-max': '2' });
+    await restore(0, '/s/size', '--with-siblings', ...source);
+
+    const deletion = ['data', 'delete', '/s/db1', '--snapshot', cluster.dir, ...confirmed];
+    const refusedDeletion = await cluster.coordinator(deletion);
+    expectExit(refusedDeletion, 6, '/s/db10/');
+    expect(await contents('/s/')).toEqual(before);
+    expectExit(await runSuggestedCommand(refusedDeletion, ...confirmed), 0);
+    expect(await contents('/s/db')).toEqual({ '/s/db10/a': '1' });
+  });
+
+  test("a running Patroni's keys are neither overwritten nor deleted", async () => {
+    const sync = (standby: string) => JSON.stringify({ leader: 'pg1', sync_standby: standby });
+    const prefix = '/service/db1/';
+    await create({ [`${prefix}initialize`]: '7312345678901234567', [`${prefix}sync`]: sync('pg2') });
+    const [, lease] = (await etcdctl('lease', 'grant', '3600')).split(' ');
+    await etcdctl('put', `${prefix}members/pg1`, '{"api_url":"","conn_url":""}', '--lease', lease!);
+    const source = ['--revision', await currentRevision(), '--overwrite', ...confirmed];
+    await etcdctl('put', `${prefix}sync`, sync('pg3'));
+    const live = await contents(prefix);
+    expect(await restore(0, prefix, ...source)).toMatchObject({
+      samples: { controlsPostgres: [`${prefix}sync`] },
+    });
+    await restore(3, `${prefix}sync`, ...source);
+    expectExit(
+      await cluster.coordinator(['data', 'delete', prefix, ...confirmed]),
+      6,
+      'pause --wait db1',
+      '--force',
+    );
+    expect(await contents(prefix)).toEqual(live);
   });
 
   test('bad input changes nothing', { tags: 'extended' }, async () => {

@@ -91,10 +91,14 @@ test('an interrupted --exact restore is not resumed without that option, and its
   expect(await get('/service/db/leader')).toBe('pg2');
 });
 
-test("data restore warns if it would write Patroni's configuration", async () => {
-  const args = ['data', 'restore', '/service/', '--from', world.file, '--dry-run'];
-  expect((await world.cluster.must(args)).stderr).not.toContain('Patroni');
-  expectExit(await world.cluster.must([...args, '--overwrite']), 0, 'appears to use /service/db/config;');
+test("data restore keeps Patroni's configuration, even with --overwrite", async () => {
+  const args = ['data', 'restore', '/service/', '--from', world.file, '--overwrite'];
+  expectExit(
+    await world.cluster.must([...args, '--yes', '--confirm', 'test']),
+    0,
+    'rows: /service/db/config;',
+  );
+  expect(await get('/service/db/config')).toBe('{"ttl":30}');
 });
 
 test('the plan warns about Stolon clusters, whether they are in the snapshot or only running', async () => {

@@ -208,6 +208,7 @@ export {
   controlsPostgres,
   isKubernetesKey,
   isStolonClusterData,
+  isStolonKey,
   parseJsonObject,
   patroniPrefix,
   stolonKeyOfKeeper,

@@ -35,20 +35,10 @@ export function rerunCommandWithArgument(typed: string, other: string, ...more: 
   return commandOf(argsWith(typed, other), more);
 }
 
-/** Arguments with which a command does less than the typed one, which is probably what the operator meant. */
-export interface NarrowerForm {
-  readonly replacements: readonly { readonly typed: string; readonly other: string }[];
-  /** What only the typed command does, as in "also deletes the other paths". */
-  readonly risk: string;
-}
-
-/** Like `rerunCommandWithoutDryRun`, but offers the narrower form first. */
-export function rerunNarrowerFirst(form: NarrowerForm | undefined, ...more: readonly string[]): string {
-  const typedCommand = commandOf(commandArgs, more, false);
-  if (form === undefined) return typedCommand;
-  const words = form.replacements.reduce((all, { typed, other }) => argsWith(typed, other, all), commandArgs);
-  const narrower = commandOf(words, more, false);
-  return narrower === typedCommand ? typedCommand : `${narrower}\nor: ${typedCommand}   # ${form.risk}`;
+/** Like `rerunCommandWithArgument`, for several arguments. */
+export function rerunCommandWithArguments(replacements: ReadonlyMap<string, string>): string {
+  const words = [...replacements].reduce((all, [typed, other]) => argsWith(typed, other, all), commandArgs);
+  return commandOf(words, []);
 }
 
 /** Makes `rerunCommand` repeat an option with the value that it resolved to. */

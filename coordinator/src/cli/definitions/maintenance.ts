@@ -27,6 +27,11 @@ import {
 
 const printOrder = dryRunFlag('print the order in which members would be processed, without making changes');
 
+const withSiblingsFlag = flagOption(
+  '--with-siblings',
+  'let a prefix without a final slash match other paths, such as /db10/ for /db1',
+);
+
 export const maintenanceCommands = {
   restart: defineCommand({
     group: 'Maintain',
@@ -142,6 +147,8 @@ export const maintenanceCommands = {
         'openshift',
         'kubernetes',
       ]),
+      withSiblings: withSiblingsFlag,
+      force: flagOption('--force', 'proceed although a running Patroni or Kubernetes uses the keys'),
       snapshot: snapshotPathOption,
       dryRun: dryRunFlag('count the keys without deleting them'),
       yes: yesFlag,
@@ -191,6 +198,8 @@ export const maintenanceCommands = {
         revisionNumber,
       ),
       overwrite: flagOption('--overwrite', 'also restore keys that exist with a different value'),
+      withSiblings: withSiblingsFlag,
+      force: flagOption('--force', 'write Kubernetes objects although an API server is running'),
       dryRun: dryRunFlag('show the difference without restoring any keys'),
       keys: flagOption('--keys', 'list every key in the difference instead of a sample'),
       yes: yesFlag,

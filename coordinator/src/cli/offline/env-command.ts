@@ -5,6 +5,7 @@ import { proxyVariablesIn } from '@etcd-agent/platform';
 import { nextStep, type OutputNote } from '../../base/advice/next-step.js';
 import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
+import { warning } from '../../base/advice/warning.js';
 import type { CommandContext } from '../../base/context.js';
 import { sudoUser } from '../../base/sudo.js';
 import type { CommandView } from '../../base/view.js';
@@ -15,7 +16,7 @@ import { loginFile } from '../../store/ca/etcd-login-file.js';
 import { selectEtcdctl } from './select-etcdctl.js';
 
 /** Only the shell that evaluates the output knows whether it is root's, as after `sudo -s`, or the user's own. */
-const keyAccessCheck = `[ -r "$ETCDCTL_KEY" ] || echo "warning: etcdctl will fail, because only root can read $ETCDCTL_KEY; run sudo -s, and repeat the command in that shell" >&2`;
+const keyAccessCheck = `[ -r "$ETCDCTL_KEY" ] || echo "${warning('harmless', 'etcdctl will fail, because only root can read $ETCDCTL_KEY; run sudo -s, and repeat the command in that shell')}" >&2`;
 
 export async function envHandler({ stateDir }: CommandContext): Promise<CommandView> {
   const { state, topology, nodeAddresses } = await openCluster(stateDir);

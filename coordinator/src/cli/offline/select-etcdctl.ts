@@ -5,6 +5,7 @@ import { runVersionQuery, selinuxBinariesDirectory, sharedBinariesDirectory } fr
 import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { findOnPath, findUnpackedBinary, isExecutable } from '../../base/advice/user-shell.js';
+import { type Warning, warning } from '../../base/advice/warning.js';
 import { localLauncher } from '../../operations/install-etcd/local-launcher.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { InstallSource } from '../../store/topology/schema/install-settings.js';
@@ -18,7 +19,7 @@ export type EtcdctlSelection =
       /** Extends the PATH, if that is needed. */
       readonly commands: readonly string[];
     }
-  | { readonly kind: 'missing'; readonly warning: string };
+  | { readonly kind: 'missing'; readonly warning: Warning };
 
 export interface LocalEtcdctls {
   readonly onPath: string | undefined;
@@ -80,9 +81,9 @@ async function versionOf(etcdctl: string): Promise<EtcdVersion | undefined> {
   return parseEtcdVersion(/^etcdctl version: (\S+)/m.exec(stdout)?.[1] ?? '');
 }
 
-function missingWarning(tools: ArchiveTools): string {
-  return [
-    `warning: this host has no etcdctl${tools.kind === 'unusable' ? `: ${tools.why}` : ''}`,
+function missingWarning(tools: ArchiveTools): Warning {
+  const lines = [
+    `this host has no etcdctl${tools.kind === 'unusable' ? `: ${tools.why}` : ''}`,
     ...(tools.kind === 'archiveMissing'
       ? [
           `to store the etcd archive again, which exports omit: ${coordinator()} etcd install --file FILE   # SHA-256 ${tools.sha256}`,
@@ -90,5 +91,6 @@ function missingWarning(tools: ArchiveTools): string {
       : []),
     'to install it: apt-get install etcd-client, or copy etcdctl from https://github.com/etcd-io/etcd/releases into the PATH',
     'to run it on a node instead, use the etcdctl command that etcd-agent status prints there',
-  ].join('\n');
+  ];
+  return warning('harmless', lines.join('\n'));
 }

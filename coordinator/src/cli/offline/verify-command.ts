@@ -3,6 +3,7 @@
 import { ignoreErrors } from '@etcd-agent/platform';
 import { nextStep } from '../../base/advice/next-step.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
+import { warning } from '../../base/advice/warning.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import type { Progress } from '../../base/progress.js';
@@ -75,8 +76,7 @@ async function verifyOnThisMachine(
     exit: 'degraded',
     notes: [
       ...checksumWarnings(file),
-      `warning: no test restore was run: ${what}`,
-      ...where.map((reason) => `  ${reason}`),
+      warning('unknown', [`no test restore was run: ${what}`, ...where].join('\n  ')),
       ...(next?.split('\n').map(nextStep) ?? []),
     ],
   };

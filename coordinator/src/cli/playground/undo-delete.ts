@@ -55,6 +55,8 @@ export async function demoDeleteAndUndo(
       namespace: undefined,
       crd: undefined,
       overwrite: false,
+      withSiblings: false,
+      force: false,
       dryRun: false,
       keys: false,
       until: undefined,

@@ -1,6 +1,5 @@
 /** Defines the interface between the change runner and the commands that modify a cluster. */
 
-import type { NarrowerForm } from '../../base/advice/suggested-commands.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
 import type { Cluster } from '../../cluster/record/open-cluster.js';
 import type { AuditedOperation, OperationPlan } from '../../store/audit/operation.js';
@@ -108,8 +107,6 @@ export interface Confirmation {
   readonly name?: string;
   /** For a yes/no prompt: the cluster name that `--confirm` must give in addition to `--yes`. */
   readonly nameWithYes?: string;
-  /** Offered first if the command needs `--confirm`. */
-  readonly narrower?: NarrowerForm | undefined;
 }
 
 /** A consent that `--yes` and `--confirm` do not give. The operator types `answer`, or passes it to `option`. */

@@ -1,12 +1,7 @@
 /** Gets confirmation from the operator, through either command-line flags or a prompt. */
 
 import { shellQuote } from '../../base/advice/shell-quote.js';
-import {
-  type NarrowerForm,
-  rerunCommand,
-  rerunCommandWithOption,
-  rerunNarrowerFirst,
-} from '../../base/advice/suggested-commands.js';
+import { rerunCommand, rerunCommandWithOption } from '../../base/advice/suggested-commands.js';
 import type { Terminal } from '../../base/context.js';
 import type { Remedy } from '../../base/failure.js';
 import { Failure } from '../../base/failure.js';
@@ -26,7 +21,7 @@ export function isConfirmedByFlags(confirmation: Confirmation, { yes = false, co
   throw new Failure({
     exit: 'usage',
     what: 'this command requires the cluster name in addition to --yes',
-    ...needsNameAdvice(name, confirmation.narrower),
+    ...needsNameAdvice(name),
   });
 }
 
@@ -40,16 +35,14 @@ export function refuseWrongName(confirm: string | undefined, name: string): void
  * operator types the wrong cluster name.
  */
 export async function promptForConfirmation(
-  { question, name, nameWithYes = name, narrower }: Confirmation,
+  { question, name, nameWithYes = name }: Confirmation,
   { prompt }: Terminal,
 ): Promise<boolean> {
   if (prompt === undefined)
     throw new Failure({
       exit: 'usage',
       what: 'this command requires confirmation, but no terminal is available',
-      ...(nameWithYes === undefined
-        ? { next: rerunCommand('--yes') }
-        : needsNameAdvice(nameWithYes, narrower)),
+      ...(nameWithYes === undefined ? { next: rerunCommand('--yes') } : needsNameAdvice(nameWithYes)),
     });
   if (name === undefined) return /^y(es)?$/i.test((await prompt(`${question} [y/N] `)).trim());
   const typed = (await prompt(`${question}\nType the name of the cluster (${name}) to continue: `)).trim();
@@ -82,6 +75,6 @@ function wrongName(typed: string, name: string): Failure {
   });
 }
 
-function needsNameAdvice(cluster: string, narrower: NarrowerForm | undefined): Remedy {
-  return { next: rerunNarrowerFirst(narrower, '--yes', '--confirm', shellQuote(cluster)) };
+function needsNameAdvice(cluster: string): Remedy {
+  return { next: rerunCommand('--yes', '--confirm', shellQuote(cluster)) };
 }

@@ -36,6 +36,7 @@ export {
   isStoredObject,
   isTerminating,
   readObject,
+  readObjectContent,
 } from './objects.js';
 export { ObjectRemovals } from './removals.js';
 export { isRestored, type RestoreDecision } from './restore-decisions.js';
@@ -45,6 +46,7 @@ export {
   planRestore,
   type RestorePlan,
   startControllersAdvice,
+  stopApiServersAdvice,
   stopControllersAdvice,
 } from './restore-plan.js';
 export { type SourceObject, selectObjects } from './selection.js';

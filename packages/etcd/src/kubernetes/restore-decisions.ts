@@ -19,6 +19,8 @@ interface Verdict {
   readonly prerequisite?: CascadeTarget;
   /** Whether the object was created again, and deleting the new one would let the previous one return. */
   readonly isReplaceable?: boolean;
+  /** Whether the object is skipped only because of the cluster's current state, and nothing replaces it. */
+  readonly isBlocked?: boolean;
 }
 
 export interface RestoreDecision extends Verdict {
@@ -98,7 +100,7 @@ function verdictOn(object: SourceObject, facts: DecisionInputs): Verdict {
   if (resource === resourceNames.volume && live === undefined && content?.volume?.reclaimPolicy !== 'Retain')
     return skip('a restored volume could be reclaimed');
   const blocker = missingContainer(object, facts) ?? takenAddress(object, facts);
-  if (blocker !== undefined) return blocker;
+  if (blocker !== undefined) return { ...blocker, isBlocked: true };
   if (isUninstalled) return { action: 'restore', reason: 'uninstalled' };
   if (relation === 'presumed') return { action: 'restore', reason: 'deleted at the same time' };
   return { action: 'restore', reason: live === undefined ? '' : 'terminating' };

@@ -35,12 +35,16 @@ export interface RestorePlan extends WriteOrder {
   readonly prerequisites: readonly CascadeTarget[];
   /** The objects that were created again, and that the operator could delete to get the previous ones. */
   readonly replaceable: readonly PlannedObject[];
+  /** The objects that stay deleted, because their Namespace, CRD or address is unavailable. */
+  readonly blocked: readonly PlannedObject[];
   /** The keys of kept objects that an earlier restore left with the revision of another object of their resource. */
   readonly rewrites: readonly string[];
 }
 
 export const stopControllersAdvice =
   'stop kube-controller-manager on every control plane node; with kubeadm: mv /etc/kubernetes/manifests/kube-controller-manager.yaml /etc/kubernetes/';
+export const stopApiServersAdvice =
+  'stop the API server on every control plane node; with kubeadm: mv /etc/kubernetes/manifests/kube-apiserver.yaml /etc/kubernetes/';
 export const startControllersAdvice =
   'start kube-controller-manager again; with kubeadm: mv /etc/kubernetes/kube-controller-manager.yaml /etc/kubernetes/manifests/';
 
@@ -70,6 +74,7 @@ export function planRestore(
     objects: decisions.map(describe),
     prerequisites: [...new Map(prerequisites.map((each) => [cascadeTargetKey(each), each])).values()],
     replaceable: decisions.filter(({ isReplaceable }) => isReplaceable).map(describe),
+    blocked: decisions.filter(({ isBlocked }) => isBlocked).map(describe),
     rewrites: keysSharingRevision(kept),
     risks: [...indexBy(restored, (object) => risksOf(object, live)).keys()].map((risk) =>
       printableText(risk),

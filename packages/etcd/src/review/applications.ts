@@ -46,15 +46,18 @@ export function stolonKeyOfKeeper(key: string): string | undefined {
 
 /** For each Patroni key that has no lease and affects a server's role, the fields that identify its value. */
 const patroniFields = new Map([
-  ['config', ['loop_wait', 'retry_timeout', 'postgresql', 'standby_cluster', 'synchronous_mode']],
+  ['config', ['ttl', 'loop_wait', 'retry_timeout', 'postgresql', 'standby_cluster', 'synchronous_mode']],
   ['sync', ['sync_standby']],
   ['failover', ['leader', 'member']],
+  ['status', ['optime']],
 ]);
 
 /** Whether a key, seen without the rest of its cluster, appears to control PostgreSQL through Patroni or Stolon. */
 export function controlsPostgres(key: string, value: Uint8Array): boolean {
   if (isStolonKey(key)) return isStolonClusterData(key, decodeLatin1(value));
   if (isPatroniInitializeKey(key)) return patroniPrefix(key, decodeLatin1(value)) !== undefined;
+  if (key.endsWith('/history')) return /^\[\s*\[\s*\d+\s*,/.test(decodeLatin1(value));
+  if (key.endsWith('/failsafe')) return /^\{.*"https?:\/\//s.test(decodeLatin1(value));
   const fields = patroniFields.get(key.slice(key.lastIndexOf('/') + 1));
   if (fields === undefined) return false;
   const object = parseJsonObject(decodeLatin1(value)) ?? {};

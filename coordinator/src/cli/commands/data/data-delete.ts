@@ -1,19 +1,18 @@
 /** `coordinator data delete PREFIX...`. */
 
-import { kubernetes } from '@etcd-agent/etcd';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { coordinator, rerunNarrowerFirst } from '../../../base/advice/suggested-commands.js';
+import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
+import { type Warning, warningText } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import type { DeleteKeysResult } from '../../../operations/data/keys/delete-keys.js';
 import {
   deletePrefixesChange,
-  type PrefixKeyCount,
   type UndoSnapshot,
   undoDeletionNotes,
-  withFinalSlashes,
 } from '../../../operations/data/keys/delete-prefixes.js';
+import type { PrefixKeyCount } from '../../../operations/data/keys/plan/plan-deletion.js';
 import { runChange } from '../../../operations/runner/run-change.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
@@ -23,30 +22,29 @@ export async function dataDeleteHandler(
   flags: CliOptions<'data delete'>,
 ): Promise<CommandView> {
   const change = deletePrefixesChange(context, {
-    prefixes: [
-      ...flags.prefixes,
-      ...(flags.preset === undefined ? [] : kubernetes.resetPrefixPresets[flags.preset]),
-    ],
+    ...flags,
     snapshot: { file: flags.snapshot, from: undefined },
   });
   const outcome = await runChange(context, change, {
     ...flags,
-    preview: (_, { counts, warnings }) => [countTable(counts), ...warningLines(warnings)].join('\n'),
+    preview: ({ warnings }, { counts }) => [countTable(counts), ...warnings].join('\n'),
   });
-  const { counts, warnings } = outcome.observed;
+  const { counts } = outcome.observed;
+  const { warnings } = outcome.plan;
   if (outcome.kind === 'done')
     return deletedKeysView(counts, outcome.result.saved, outcome.result.deletion, outcome.result, warnings);
   return {
-    document: { kind: 'DataDelete', outcome: flags.dryRun ? 'planned' : 'nothing', counts, warnings },
+    document: {
+      kind: 'DataDelete',
+      outcome: flags.dryRun ? 'planned' : 'nothing',
+      counts,
+      warnings: warnings.map(warningText),
+    },
     table: countTable(counts),
     notes: flags.dryRun
-      ? [...warningLines(warnings), ...outcome.notes, nextStep(rerunNarrowerFirst(withFinalSlashes(counts)))]
+      ? [...warnings, ...outcome.notes, nextStep(rerunCommandWithoutDryRun())]
       : ['there is nothing to delete'],
   };
-}
-
-function warningLines(warnings: readonly string[]): string[] {
-  return warnings.map((warning) => `warning: ${warning}`);
 }
 
 function countTable(counts: readonly PrefixKeyCount[]): string {
@@ -66,7 +64,7 @@ export function deletedKeysView(
   saved: UndoSnapshot,
   end: DeleteKeysResult,
   { command, seconds }: { readonly command: string; readonly seconds: number },
-  warnings: readonly string[] = [],
+  warnings: readonly Warning[] = [],
 ): CommandView {
   const { deleted, left, transactions, longestMs, interrupted } = end;
   const head = interrupted ? 'interrupted: ' : '';
@@ -81,12 +79,12 @@ export function deletedKeysView(
       longestMs: Math.round(longestMs),
       seconds,
       snapshot: saved,
-      warnings,
+      warnings: warnings.map(warningText),
     },
     table: `${head}${deleted} key${deleted === 1 ? '' : 's'} deleted in ${seconds.toFixed(1)} s (${transactions} transaction${transactions === 1 ? '' : 's'}, longest ${Math.round(longestMs)} ms); ${left} left`,
     exit: interrupted ? 'interrupted' : left === 0 ? 'ok' : 'failed',
     notes: [
-      ...warningLines(warnings),
+      ...warnings,
       ...(left === 0 || interrupted
         ? []
         : [

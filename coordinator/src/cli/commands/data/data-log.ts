@@ -10,6 +10,7 @@ import {
   rerunCommandWithArgument,
   rerunCommandWithOption,
 } from '../../../base/advice/suggested-commands.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { localTimeText } from '../../../base/point-in-time.js';
@@ -62,7 +63,7 @@ export async function dataLogHandler(
     },
     table: changes.length === 0 ? 'no changes found' : changeTable(shown, request.values),
     notes: [
-      ...warnings.map((warning) => `warning: ${warning}`),
+      ...warnings.map((text) => warning('unknown', text)),
       ...(shown.some(({ abandoned }) => abandoned)
         ? ['abandoned rows precede a restore or recovery; their changes remain if the restored data has them']
         : []),

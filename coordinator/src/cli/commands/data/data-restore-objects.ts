@@ -88,7 +88,9 @@ async function restore(
   const outcome = await runChange(context, change, { ...flags, preview: () => '' });
   if (outcome.kind === 'declined') throw declinedFailure();
   const view = objectRestoreView(selection, outcome, flags.keys);
-  return selection.unavailable?.length && !flags.dryRun ? { exit: 'failed', ...view } : view;
+  return selection.unavailable?.length && !flags.dryRun
+    ? { ...view, exit: view.exit === 'interrupted' ? view.exit : 'failed' }
+    : view;
 }
 
 function validateDeleted(flags: Flags): {

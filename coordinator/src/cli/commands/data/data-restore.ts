@@ -5,9 +5,10 @@ import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { rerunCommand, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
+import { warningText } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { CommandView } from '../../../base/view.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
 import { withRoutineWorkPostponed } from '../../../cluster/agents/agent-lease.js';
 import { formatPointInTime } from '../../../operations/backup/history/point-in-time.js';
 import { withKeyRestoreSource } from '../../../operations/data/history/key-source.js';
@@ -25,6 +26,7 @@ import {
   type KeyRestoreRequest,
   selectedKeysText,
 } from '../../../operations/data/keys/restore-request.js';
+import { patroniResumeNotes } from '../../../operations/recovery/locks/plan/lock-report.js';
 import { declinedFailure, runChange } from '../../../operations/runner/run-change.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
@@ -40,7 +42,18 @@ export function dataRestoreHandler(
 }
 
 async function restoreData(context: CommandContext, flags: CliOptions<'data restore'>): Promise<CommandView> {
-  const { prefix = '', exact, from, revision, until, deleted, overwrite } = flags;
+  const {
+    prefix = '',
+    exact,
+    from,
+    revision,
+    until,
+    deleted,
+    overwrite,
+    withSiblings,
+    force,
+    dryRun,
+  } = flags;
   limitHeapGrowth();
   if (flags.only.length > 0 && !flags.objects)
     throw new Failure({ exit: 'usage', what: '--only requires --objects' });
@@ -78,7 +91,7 @@ async function restoreData(context: CommandContext, flags: CliOptions<'data rest
   // Reject an invalid prefix before the download.
   keyRangesToRestore(prefix);
   return withKeyRestoreSource(context, flags, { prefix: parseEscapedKey(prefix) }, (source) =>
-    restoreKeys(context, { prefix, exact, ...source, overwrite }, flags),
+    restoreKeys(context, { prefix, exact, ...source, overwrite, withSiblings, force, dryRun }, flags),
   );
 }
 
@@ -90,14 +103,24 @@ async function restoreKeys(
   const show = (comparison: PrefixComparison) => {
     // A dry run prints the difference on stdout instead.
     if (!flags.dryRun) context.terminal.show(differenceText(request, comparison, flags.keys));
-    for (const warning of comparison.warnings) context.terminal.show(`warning: ${warning}`);
+    for (const warning of comparison.warnings) context.terminal.show(warning);
   };
   const change = new RestorePrefixChange(context, request, show, flags.keys);
   const outcome = await runChange(context, change, flags).finally(() => change.close());
   if (outcome.kind === 'declined') throw declinedFailure();
   const { comparison } = outcome.observed;
-  if (outcome.kind === 'done') return keysRestoredView(request, comparison, outcome.result);
-  return unchangedView(request, comparison, outcome, flags.keys);
+  if (outcome.kind === 'done') {
+    const { conflicts } = outcome.result;
+    const unmet = `${conflicts} skipped because of a write or deletion after the comparison: ${sampleText(outcome.result.skipped.conflicts, conflicts, ', ')}`;
+    return withUnmet(keysRestoredView(request, comparison, outcome.result), conflicts > 0 ? [unmet] : []);
+  }
+  const view = unchangedView(request, comparison, outcome, flags.keys);
+  const { changed, identical, leased, controlsPostgres } = comparison.counts;
+  const isAllSkipped = !flags.dryRun && changed + identical === 0 && leased + controlsPostgres > 0;
+  return withUnmet(
+    view,
+    isAllSkipped ? ['every selected key is leased or controls PostgreSQL, so none was restored'] : [],
+  );
 }
 
 /** Streaming keys produces garbage quickly. By default, V8 responds by growing the heap far beyond the live data. */
@@ -119,9 +142,12 @@ function differenceText(
     changed: ['changed', overwrite ? 'overwrite' : 'keep'],
     identical: ['identical', 'keep'],
     leased: ['leased', 'skip'],
+    controlsPostgres: ['controls PostgreSQL', 'skip'],
     onlyInCluster: ['only in the cluster', 'keep'],
   };
-  const states = keyDiffStates.filter((state) => deleted === undefined || state !== 'onlyInCluster');
+  const states = keyDiffStates
+    .filter((state) => deleted === undefined || state !== 'onlyInCluster')
+    .filter((state) => counts.controlsPostgres > 0 || state !== 'controlsPostgres');
   const head = ['KEYS', 'STATE', 'ACTION', ...(listsAllKeys ? [] : ['SAMPLE'])];
   const rows = states.map((state) => [
     String(counts[state]),
@@ -179,10 +205,10 @@ function keysRestoredView(
   const failed = tooLarge + comparison.compactedObjects;
   const outcome = interrupted ? 'interrupted' : failed > 0 ? 'incomplete' : 'restored';
   const restored = created + overwritten;
-  const { leased } = comparison.counts;
+  const { leased, controlsPostgres } = comparison.counts;
   return {
     document: { ...documentOf(request, comparison, outcome), ...tally },
-    table: `${interrupted ? 'interrupted: ' : ''}${restored} key${restored === 1 ? '' : 's'} restored in ${seconds.toFixed(1)} s (${created} created, ${overwritten} overwritten); ${leased + conflicts + failed} skipped`,
+    table: `${interrupted ? 'interrupted: ' : ''}${restored} key${restored === 1 ? '' : 's'} restored in ${seconds.toFixed(1)} s (${created} created, ${overwritten} overwritten); ${leased + controlsPostgres + conflicts + failed} skipped`,
     exit: interrupted ? 'interrupted' : failed > 0 ? 'failed' : 'ok',
     notes: [
       ...(overwritten === 0
@@ -190,11 +216,6 @@ function keysRestoredView(
         : [`the overwritten values remain at revision ${comparison.revision} until the next compaction`]),
       ...(leased === 0 ? [] : [`${leased} skipped because of a lease`]),
       ...compactedNotes(comparison),
-      ...(conflicts === 0
-        ? []
-        : [
-            `${conflicts} skipped because of a write or deletion after the comparison: ${sampleText(skipped.conflicts, conflicts, ', ')}`,
-          ]),
       ...(tooLarge === 0
         ? []
         : [
@@ -204,13 +225,14 @@ function keysRestoredView(
             ),
           ]),
       ...(interrupted ? [nextStep(refusalAdvice.comparisonOutdated().next)] : keptNotes(request, comparison)),
+      ...patroniResumeNotes(comparison.pausedPatroni),
     ],
   };
 }
 
 function documentOf(
-  request: KeyRestoreRequest,
-  { sourceRevision, ...comparison }: PrefixComparison,
+  { dryRun: _, ...request }: KeyRestoreRequest,
+  { sourceRevision, warnings, ...comparison }: PrefixComparison,
   outcome: string,
 ) {
   return {
@@ -219,6 +241,7 @@ function documentOf(
     ...request,
     source: { ...('file' in request.source ? { file: request.source.file } : {}), revision: sourceRevision },
     ...comparison,
+    warnings: warnings.map(warningText),
   };
 }
 
@@ -228,10 +251,15 @@ function compactedNotes({ compactedObjects }: PrefixComparison): string[] {
     : [`${compactedObjects} skipped because of a compaction; the warning above lists the commands to run`];
 }
 
-function keptNotes({ overwrite }: KeyRestoreRequest, { counts }: PrefixComparison): string[] {
-  return overwrite || counts.changed === 0
-    ? []
-    : [`to also restore the changed keys (${counts.changed}): ${rerunCommand('--overwrite')}`];
+function keptNotes({ overwrite }: KeyRestoreRequest, { counts, samples }: PrefixComparison): string[] {
+  const notes: string[] = [];
+  if (counts.controlsPostgres > 0)
+    notes.push(
+      `skipped because an outdated value can lose committed rows: ${sampleText(samples.controlsPostgres, counts.controlsPostgres, ', ')}; change settings with patronictl or stolonctl, or restore one key with --exact`,
+    );
+  if (!overwrite && counts.changed > 0)
+    notes.push(`to also restore the changed keys (${counts.changed}): ${rerunCommand('--overwrite')}`);
+  return notes;
 }
 
 function sampleText(keys: readonly string[], total: number, separator: string): string {

@@ -4,8 +4,9 @@ import { kubernetes } from '@etcd-agent/etcd';
 import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { type NextStep, nextStep } from '../../../base/advice/next-step.js';
 import { rerunCommand, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
+import { type Warning, warning, warningText } from '../../../base/advice/warning.js';
 import { localTimeText } from '../../../base/point-in-time.js';
-import type { CommandView } from '../../../base/view.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
 import { formatPointInTime } from '../../../operations/backup/history/point-in-time.js';
 import type { KeyRestoreResult } from '../../../operations/data/keys/restore-prefix.js';
 import { describeRestoreSource } from '../../../operations/data/keys/restore-request.js';
@@ -54,12 +55,23 @@ export function objectRestorePlanText(selection: ObjectSelection, plan: Plan, li
     groupBy((object) => object[field]).map(
       (group) => `${group[0]!.kind} ${namesOf(group)}: ${group[0]![field]}`,
     );
-  const warnings = [...linesOf('warning'), ...plan.risks, ...historyWarnings(selection)];
+  const warnings = [
+    // These state what the deletion has destroyed, or what restoring the named object means.
+    ...linesOf('warning').map((text) => warning('existing', text)),
+    // The command cannot find out whether a risk applies, and requires the cluster's name for it.
+    ...plan.risks.map((text) => warning('unknown', text)),
+    ...historyWarnings(selection),
+  ];
   if (plan.rewrites.length > 0)
     warnings.push(
-      `${plan.rewrites.length} kept objects share a revision, so controllers may have missed them; they are rewritten unchanged`,
+      warning(
+        'harmless',
+        `${plan.rewrites.length} kept objects share a revision, so controllers may have missed them; they are rewritten unchanged`,
+      ),
     );
-  if (plan.hazard !== undefined) warnings.push(`the controller manager must be stopped: ${plan.hazard}`);
+  // The command refuses while the controller manager renews its Lease.
+  if (plan.hazard !== undefined)
+    warnings.push(warning('harmless', `the controller manager must be stopped: ${plan.hazard}`));
   const moment = deletion
     ? `, just before its deletion${deletion.at ? ` at ${localTimeText(deletion.at)}` : ''}`
     : '';
@@ -71,7 +83,7 @@ export function objectRestorePlanText(selection: ObjectSelection, plan: Plan, li
       : `Objects of ${describeTarget(target)} in ${describeRestoreSource(selection)}${moment}:`,
     renderTable(['ACTION', 'KIND', 'COUNT', 'NAMES', 'REASON'], rows),
     ...linesOf('detail'),
-    ...warnings.map((warning) => `warning: ${warning}`),
+    ...warnings,
   ].join('\n');
 }
 
@@ -81,13 +93,16 @@ export function objectRestoreView(
   listsAll: boolean,
 ): CommandView {
   const { plan, notes, steps } = outcome;
-  if (outcome.kind === 'done') return restoredView(selection, plan, outcome.result);
+  if (outcome.kind === 'done') return withUnmet(restoredView(selection, plan, outcome.result), unmetOf(plan));
   if (outcome.kind !== 'planned')
-    return {
-      document: documentOf(selection, plan, 'nothing'),
-      table: 'there is nothing to restore',
-      notes: [...notes, ...remainderNotes(plan)],
-    };
+    return withUnmet(
+      {
+        document: documentOf(selection, plan, 'nothing'),
+        table: 'there is nothing to restore',
+        notes: [...notes, ...remainderNotes(plan)],
+      },
+      unmetOf(plan),
+    );
   const next = plan.hazard
     ? `${kubernetes.stopControllersAdvice}\nthen: ${rerunCommandWithoutDryRun()}`
     : rerunCommandWithoutDryRun();
@@ -129,6 +144,10 @@ function restoredView(
   };
 }
 
+function unmetOf({ blocked }: Plan): string[] {
+  return blocked.length === 0 ? [] : [`not restored, for the reasons in the plan: ${sampleOf(blocked)}`];
+}
+
 function rootLines({ roots, objects: selected }: ObjectSelection, listsAll: boolean): string[] {
   if (roots === undefined) return [];
   const omitted = new Set(roots.filter(({ objects }) => objects === 0).slice(unselectedRootsMax));
@@ -147,7 +166,7 @@ function rootLines({ roots, objects: selected }: ObjectSelection, listsAll: bool
   ];
 }
 
-function historyWarnings(selection: ObjectSelection): string[] {
+function historyWarnings(selection: ObjectSelection): Warning[] {
   return [
     ...(selection.selectionWarnings ?? []),
     ...deletionWarnings(selection),
@@ -155,21 +174,29 @@ function historyWarnings(selection: ObjectSelection): string[] {
   ];
 }
 
-function deletionWarnings({ target, deletion, unavailable = [] }: ObjectSelection): string[] {
+function deletionWarnings({ target, deletion, unavailable = [] }: ObjectSelection): Warning[] {
   if (deletion === undefined)
-    return unavailable.map(
-      (key) =>
+    return unavailable.map((key) =>
+      warning(
+        'existing',
         `${key} cannot be restored, because its deletion began before the available history; a snapshot may have it`,
+      ),
     );
   const { preceding, previousRevision } = deletion;
-  const warnings: string[] = [];
+  const warnings: Warning[] = [];
   if (preceding.objects > 0)
     warnings.push(
-      `more objects (${preceding.objects}) were deleted just before the ${target.kind}; to add them after this restore: ${restoreObjectsCommand(target)} --until ${preceding.revision - 1}`,
+      warning(
+        'unknown',
+        `more objects (${preceding.objects}) were deleted just before the ${target.kind}; to add them after this restore: ${restoreObjectsCommand(target)} --until ${preceding.revision - 1}`,
+      ),
     );
   if (previousRevision !== undefined)
     warnings.push(
-      `this ${target.kind} was also deleted earlier; to undo that instead: ${restoreObjectsCommand(target)} --deleted ${previousRevision}`,
+      warning(
+        'harmless',
+        `this ${target.kind} was also deleted earlier; to undo that instead: ${restoreObjectsCommand(target)} --deleted ${previousRevision}`,
+      ),
     );
   return warnings;
 }
@@ -223,7 +250,7 @@ function documentOf(
     deleted: deleted ?? null,
     objects,
     risks,
-    warnings: historyWarnings(selection),
+    warnings: historyWarnings(selection).map(warningText),
     stopControllers: hazard ?? null,
   };
 }

@@ -2,6 +2,7 @@
 
 import { salvage } from '@etcd-agent/etcd';
 import { linuxFiles, withFileReader } from '@etcd-agent/platform';
+import { warning } from '../../../base/advice/warning.js';
 import { compareWithBackup } from './compare-backup.js';
 import { type Candidate, fallsShort, rankCandidates, usedSources, withoutLog } from './plan/candidates.js';
 import { allDatabases } from './plan/findings.js';
@@ -69,7 +70,7 @@ export async function tryPlans(job: LocalSalvage): Promise<Salvaged> {
     }
     if (attempt.kind === 'mismatch' && isSnapshot(plan) && best === undefined)
       throw foreignBase(attempt.reason);
-    terminal.show(`warning: cannot use ${describeBase(plan.base)}: ${attempt.reason}`);
+    terminal.show(warning('existing', `cannot use ${describeBase(plan.base)}: ${attempt.reason}`));
     problems.push({ name: plan.base.name, text: attempt.reason, failedReplay: true });
   }
   if (best !== undefined) {

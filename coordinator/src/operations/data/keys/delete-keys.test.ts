@@ -4,7 +4,6 @@ import { expect, test } from 'vitest';
 import { FakeKeyspace } from '../../../testing/fake-keyspace.js';
 import { deleteKeys } from './delete-keys.js';
 import { batchKeysMax } from './plan/batch-pacing.js';
-import { planWatchedDeletion } from './plan/deletion-ranges.js';
 
 const ranges = [prefixRange(Buffer.from('/registry/'))];
 
@@ -20,7 +19,7 @@ test('each key that an API server watches is deleted at its own revision', async
   const client = { page, count: page, deleteRange } as unknown as KeyClient;
   const result = await deleteKeys({
     ranges,
-    ...planWatchedDeletion(ranges, keys.length),
+    singleRanges: ranges,
     keyClient: { call: (run) => run(client) },
     clock: systemClock,
     onProgress: () => {},
@@ -28,13 +27,6 @@ test('each key that an API server watches is deleted at its own revision', async
   });
   expect(sizes).toEqual([1, 1, 1]);
   expect(result).toMatchObject({ deleted: 3, left: 0 });
-});
-
-test('a large deletion keeps its batches, and asks for a restart', () => {
-  expect(planWatchedDeletion(ranges, 5_001)).toEqual({
-    singleRanges: [],
-    warnings: [expect.stringContaining('restart the API servers and the controllers')],
-  });
 });
 
 const twoBatches = () =>

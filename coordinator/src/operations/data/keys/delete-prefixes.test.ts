@@ -3,22 +3,31 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { setCommandArgs } from '../../../base/advice/suggested-commands.js';
 import { silentContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
+import * as observePatroniModule from '../../../cluster/patroni/observe-patroni.js';
+import type { RunningPatroni } from '../../../cluster/patroni/plan/facts.js';
 import { certifiedCluster } from '../../../testing/certified-cluster.js';
 import { FakeKeyspace } from '../../../testing/fake-keyspace.js';
 import type { TakenSnapshot } from '../../backup/snapshots/take-snapshot.js';
 import * as takeSnapshotModule from '../../backup/snapshots/take-snapshot.js';
-import { promptForConfirmation } from '../../runner/confirm.js';
 import { deletePrefixesChange } from './delete-prefixes.js';
 import * as failoverKeyClientModule from './failover-key-client.js';
+import { type DeletionRequest, planDeletion } from './plan/plan-deletion.js';
 
 const others = { '/app': 'kept', '/app0': 'kept', '/etcd-agent/lock': 'kept' };
 const all = { ...others, '/app/a': '1', '/app/b': '2' };
 const snapshot = { file: undefined, directory: '.', from: undefined };
 
-async function setUp(prefixes = ['/app/']) {
+async function setUp(prefixes = ['/app/'], options: Partial<DeletionRequest> = {}) {
   const world = await certifiedCluster();
   const keys = new FakeKeyspace(all);
-  const saved = { file: 'saved.db', revision: '2' } as TakenSnapshot;
+  const saved = {
+    file: 'saved.db',
+    revision: '2',
+    source: { name: 'etcd0', role: 'follower' },
+  } as TakenSnapshot;
+  const patroni = vi
+    .spyOn(observePatroniModule, 'searchPatroni')
+    .mockResolvedValue({ clusters: [], problem: null });
   const backups: unknown[] = [];
   vi.spyOn(failoverKeyClientModule, 'openKeyClient').mockResolvedValue(keys.keyClient);
   const steps = {
@@ -33,8 +42,10 @@ async function setUp(prefixes = ['/app/']) {
     ...world,
     keys,
     backups,
+    saved,
+    patroni,
     steps,
-    change: deletePrefixesChange(world.context, { prefixes, snapshot }),
+    change: deletePrefixesChange(world.context, { prefixes, snapshot, ...options }),
   };
 }
 
@@ -55,7 +66,7 @@ it('requires the cluster name, saves a snapshot, and deletes only the keys under
 it('lists each path that a prefix without a final slash matches', async () => {
   const { change, keys } = await setUp(['/db1', '/db2', '/db1/']);
   keys.put({ '/db1': '', '/db1/a': '', '/db1/b/c': '', '/db10/a': '', '/db2/a': '' });
-  const { counts, warnings } = await change.observe({ defer() {} } as never);
+  const { counts } = await change.observe({ defer() {} } as never);
   const siblings = [
     { prefix: '/db1', keys: 1 },
     { prefix: '/db1/', keys: 2 },
@@ -66,7 +77,6 @@ it('lists each path that a prefix without a final slash matches', async () => {
     { prefix: '/db2', keys: 1 },
     { prefix: '/db1/', keys: 2 },
   ]);
-  expect(warnings).toEqual([expect.stringContaining('/db1 has no final slash')]);
 });
 
 it("keeps the agents' keys under a prefix that encloses them", async () => {
@@ -106,7 +116,7 @@ it('deletes one key per revision under a running API server', async () => {
 });
 
 it('deletes a page with both watched and other keys one key at a time', async () => {
-  const { run, change, keys } = await setUp(['/r']);
+  const { run, change, keys } = await setUp(['/r'], { withSiblings: true, force: true });
   keys.put({ '/r': '', '/registry/masterleases/a': '', '/registry/pods/a': '' }, '7');
   expect((await run(change)).deletion).toMatchObject({ deleted: 3, transactions: 3 });
 });
@@ -119,14 +129,97 @@ it('names the snapshot if etcd fails during the deletion', async () => {
   });
 });
 
-it('suggests the final slash first if a prefix matches other paths', async () => {
-  const { outline, change } = await setUp(['/app']);
-  setCommandArgs(['data', 'delete', '/app']);
+const databases = { '/db1/a': '', '/db10/a': '', '/db2/a': '', '/db20/a': '' };
+
+it('refuses a prefix that matches other paths, and suggests the final slashes before the override', async () => {
+  const { run, change, keys } = await setUp(['/db1', '/db2']);
+  keys.put(databases);
+  setCommandArgs(['data', 'delete', '/db1', '/db2']);
   onTestFinished(() => setCommandArgs([]));
-  const { confirmation } = await outline(change);
-  await expect(promptForConfirmation(confirmation!, { show() {}, prompt: undefined })).rejects.toMatchObject({
+  await expect(run(change)).rejects.toMatchObject({
     parts: {
-      next: expect.stringMatching(/delete \/app\/ --yes --confirm c1\nor: .* \/app --yes .*# also deletes/),
+      exit: 'refused',
+      where: ['/db10/'],
+      next: expect.stringMatching(/delete \/db1\/ \/db2\/\nor: .* \/db1 \/db2 --with-siblings/),
     },
   });
+  expect(keys.values).toEqual({ ...all, ...databases });
+});
+
+it.each<[string[], Partial<DeletionRequest>, number]>([
+  [['/db1/'], {}, 1],
+  [['/db10'], {}, 1],
+  [['/db1', '/db10'], {}, 2],
+  [['/db1'], { withSiblings: true }, 2],
+])('%j with %j deletes %i keys', async (prefixes, options, deleted) => {
+  const { run, change, keys } = await setUp(prefixes, options);
+  keys.put(databases);
+  expect((await run(change)).deletion).toMatchObject({ deleted });
+});
+
+it.each<[string[], Partial<DeletionRequest>]>([
+  [[], { preset: 'openshift' }],
+  [['/openshift.io', '/kubernetes.io'], {}],
+])(
+  "%j with %j deletes every key that starts with OpenShift's prefixes, as etcdctl does",
+  async (...request) => {
+    const { run, change, keys } = await setUp(...request);
+    keys.put({ '/openshift.io/a': '', '/openshift.iox/b': '', '/kubernetes.io/masterleases/a': '' }, '7');
+    await run(change);
+    expect(keys.values).toEqual(all);
+  },
+);
+
+it.each<[string[], Partial<DeletionRequest>, boolean]>([
+  [['/'], {}, true],
+  [['/registry/'], {}, true],
+  [['/registry/'], { force: true }, false],
+  [['/registry/'], { dryRun: true }, false],
+  [[], { preset: 'kubernetes' }, false],
+])('under a running API server, %j with %j is refused: %s', async (prefixes, options, isRefused) => {
+  const { outline, change, keys } = await setUp(prefixes, options);
+  keys.put({ '/registry/masterleases/a': '' }, '7');
+  if (isRefused) await expect(outline(change)).rejects.toThrow('deletes all of its keys');
+  else expect((await outline(change)).steps).toHaveLength(3);
+});
+
+it('deletes more than 5,000 watched keys in batches only if they are events, or with --force', () => {
+  const plan = (prefix: string, force = false) =>
+    planDeletion(
+      { prefixes: [prefix], force },
+      {
+        counts: [{ prefix, keys: 5_001 }],
+        patroni: { clusters: [], problem: null },
+        watched: { prefixes: [prefix], keys: 5_001 },
+      },
+    );
+  expect(() => plan('/registry/pods/')).toThrow('can miss deletes');
+  for (const allowed of [plan('/registry/pods/', true), plan('/registry/events/')])
+    expect(allowed).toMatchObject({ singleRanges: [], warnings: [expect.stringContaining('restart')] });
+});
+
+it.each<[string, boolean, boolean]>([
+  ['/service/', false, true],
+  ['/service/db/sync', false, true],
+  ['/service/db/', true, false],
+  ['/app/', false, false],
+])('while Patroni runs, %s with --force set to %s is refused: %s', async (prefix, force, isRefused) => {
+  const { outline, change, keys, patroni } = await setUp([prefix], { force });
+  keys.put({ '/service/db/sync': '' });
+  patroni.mockResolvedValue({ clusters: [{ prefix: '/service/db/' } as RunningPatroni], problem: null });
+  if (isRefused) await expect(outline(change)).rejects.toThrow('a running Patroni uses these keys');
+  else expect((await outline(change)).steps).toHaveLength(3);
+});
+
+it('continues if the search for Patroni fails', async () => {
+  const { run, change, patroni } = await setUp();
+  patroni.mockResolvedValue({ clusters: [], problem: 'a timeout' });
+  expect((await run(change)).deletion).toMatchObject({ deleted: 2 });
+});
+
+it('deletes nothing if the snapshot is from a member that has lost contact', async () => {
+  const { run, change, keys, steps, saved } = await setUp();
+  steps.download.mockResolvedValue({ ...saved, source: { ...saved.source, role: 'out of touch' } });
+  await expect(run(change)).rejects.toThrow('nothing was deleted');
+  expect(keys.values).toEqual(all);
 });

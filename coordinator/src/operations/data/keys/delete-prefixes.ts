@@ -1,12 +1,13 @@
 /** Deletes all keys under the given prefixes. A snapshot is saved first and verified with a test restore. */
-import { decodeLatin1, kubernetes, pageBytesMax, prefixRange } from '@etcd-agent/etcd';
+import { kubernetes, pageBytesMax } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { dataRestoreCommand, refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
-import { coordinator, type NarrowerForm } from '../../../base/advice/suggested-commands.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { etcdFailure, rethrowAsEtcdFailure } from '../../../cluster/members/etcd-failure.js';
+import { searchPatroni } from '../../../cluster/patroni/observe-patroni.js';
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';
 import { formatFindings } from '../../backup/snapshots/snapshot-defects.js';
 import type { TakeSnapshotRequest } from '../../backup/snapshots/take-snapshot.js';
@@ -16,31 +17,27 @@ import {
   verifyTakenSnapshot,
 } from '../../backup/snapshots/take-snapshot.js';
 import type { AuditedSteps, Change } from '../../runner/change.js';
+import { findWatchedPrefixes } from './api-servers.js';
 import type { DeleteKeysResult } from './delete-keys.js';
 import { countKeysInRanges, DeleteKeysError, deleteKeys } from './delete-keys.js';
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { openKeyClient } from './failover-key-client.js';
-import { keysAtRevision } from './key-difference.js';
-import { parseEscapedKey } from './key-text.js';
+import { formatKey, parseEscapedKey } from './key-text.js';
+import { deletionRanges, invalidPrefixReason } from './plan/deletion-ranges.js';
 import {
-  deletionRanges,
-  invalidPrefixReason,
-  planWatchedDeletion,
-  type WatchedDeletion,
-} from './plan/deletion-ranges.js';
+  type DeletionFacts,
+  type DeletionPlan,
+  type DeletionRequest,
+  isResetPrefix,
+  type PrefixKeyCount,
+  planDeletion,
+  selectedPrefixes,
+} from './plan/plan-deletion.js';
 import { findSiblingPrefixes } from './sibling-prefixes.js';
 import { throttleProgress } from './throttle-progress.js';
 
-export interface DeletePrefixesRequest {
-  readonly prefixes: readonly string[];
+export interface DeletePrefixesRequest extends DeletionRequest {
   readonly snapshot: TakeSnapshotRequest;
-}
-
-export interface PrefixKeyCount {
-  readonly prefix: string;
-  readonly keys: number;
-  /** The first paths that the prefix matches. Set only if it lacks a final slash, and so matches other paths. */
-  readonly siblings?: readonly PrefixKeyCount[];
 }
 
 /** A snapshot that can be restored to undo the deletion. */
@@ -49,10 +46,9 @@ export interface UndoSnapshot {
   readonly revision: string;
 }
 
-interface Observed extends WatchedDeletion {
+interface Observed extends DeletionFacts {
   readonly cluster: Cluster;
   readonly keyClient: FailoverKeyClient;
-  readonly counts: readonly PrefixKeyCount[];
 }
 
 interface Deleted {
@@ -64,14 +60,15 @@ interface Deleted {
 }
 
 /**
- * Builds the `data delete` operation. The plan consists only of the number of keys to delete. The step descriptions
- * omit that number, because it may change while the confirmation prompt is waiting for input.
+ * Builds the `data delete` operation. The step descriptions omit the number of keys,
+ * because it may change while the confirmation prompt is waiting for input.
  */
 export function deletePrefixesChange(
   context: CommandContext,
   request: DeletePrefixesRequest,
-): Change<Observed, number, Deleted> {
-  const { prefixes, snapshot } = request;
+): Change<Observed, DeletionPlan, Deleted> {
+  const { snapshot } = request;
+  const prefixes = selectedPrefixes(request);
   const why = invalidPrefixReason(prefixes.map(parseEscapedKey));
   if (why !== undefined)
     throw new Failure({
@@ -95,13 +92,11 @@ export function deletePrefixesChange(
       const watched = await observeWatchedKeys(keyClient, prefixes).catch(
         rethrowAsEtcdFailure('cannot check for Kubernetes API servers', { next: `${coordinator()} status` }),
       );
-      const warnings = counts
-        .filter(({ siblings }) => siblings !== undefined)
-        .map(({ prefix }) => `${prefix} has no final slash, so it matches other paths than ${prefix}/`);
-      return { cluster, keyClient, counts, ...watched, warnings: [...warnings, ...watched.warnings] };
+      const patroni = await findSelectedPatroni(cluster, counts, request);
+      return { cluster, keyClient, counts, watched, patroni };
     },
-    plan: ({ counts }) => counts.reduce((sum, { keys }) => sum + keys, 0),
-    outline: (total, { cluster, counts }) => ({
+    plan: (observed) => planDeletion(request, observed),
+    outline: ({ total }, { cluster, counts }) => ({
       steps:
         total === 0
           ? []
@@ -113,28 +108,19 @@ export function deletePrefixesChange(
       confirmation: {
         question: `These keys will be deleted from ${cluster.topology.name} after a snapshot is saved and tested.`,
         name: cluster.topology.name,
-        narrower: withFinalSlashes(counts),
       },
       before: { counts },
-      resume: commandFor(prefixes),
+      resume: commandFor(request),
     }),
-    execute: (total, observed, operation) =>
+    execute: (plan, observed, operation) =>
       context.cancellation.abortable((signal) =>
-        saveAndDelete(context, { ...request, ...observed, total }, operation, signal),
+        saveAndDelete(context, request, { ...observed, ...plan }, operation, signal),
       ),
     audit: ({ deletion, saved }) => ({
       outcome: deletion.left === 0 ? 'ok' : 'failed',
       after: { ...deletion, snapshot: saved.file },
     }),
   };
-}
-
-/** Returns undefined unless a prefix matches other paths than its own. */
-export function withFinalSlashes(counts: readonly PrefixKeyCount[]): NarrowerForm | undefined {
-  const replacements = counts
-    .filter(({ siblings }) => siblings !== undefined)
-    .map(({ prefix }) => ({ typed: prefix, other: `${prefix}/` }));
-  return replacements.length === 0 ? undefined : { replacements, risk: 'also deletes the other paths' };
 }
 
 export function undoDeletionNotes(
@@ -145,35 +131,41 @@ export function undoDeletionNotes(
     ...counts
       .filter(({ keys }) => keys > 0)
       .map(
-        ({ prefix }) =>
-          `undo: ${dataRestoreCommand(prefix)} --from ${shellQuote(file)}   # restores only these keys, except leased ones`,
+        ({ prefix, siblings }) =>
+          `undo: ${dataRestoreCommand(prefix)} --from ${shellQuote(file)}${siblings ? ' --with-siblings' : ''}   # restores only these keys, except leased ones`,
       ),
     `undo: ${coordinator()} restore ${shellQuote(file)}   # restores all data as of revision ${revision}; any later writes are lost`,
   ];
 }
 
-function commandFor(prefixes: readonly string[]): string {
-  return `${coordinator()} data delete ${prefixes.map(shellQuote).join(' ')}`;
+function commandFor({ prefixes, preset, withSiblings, force }: DeletionRequest): string {
+  return [
+    `${coordinator()} data delete`,
+    ...prefixes.map(shellQuote),
+    ...(preset === undefined ? [] : [`--preset ${preset}`]),
+    ...(withSiblings ? ['--with-siblings'] : []),
+    ...(force ? ['--force'] : []),
+  ].join(' ');
 }
 
 async function saveAndDelete(
   { progress, terminal }: CommandContext,
-  {
-    cluster,
-    keyClient,
-    counts,
-    prefixes,
-    singleRanges,
-    snapshot,
-    total,
-  }: DeletePrefixesRequest & Observed & { readonly total: number },
+  request: DeletePrefixesRequest,
+  { cluster, keyClient, counts, singleRanges, total }: Observed & DeletionPlan,
   operation: AuditedSteps,
   signal: AbortSignal,
 ): Promise<Deleted> {
-  const command = commandFor(prefixes);
+  const command = commandFor(request);
   const saved = await operation.step('save a snapshot', () =>
-    takeSnapshot(cluster, { ...snapshot, signal }, progress),
+    takeSnapshot(cluster, { ...request.snapshot, signal }, progress),
   );
+  if (saved.source.role === 'out of touch')
+    throw new Failure({
+      exit: 'failed',
+      what: `${saved.source.name} has lost contact with the other members; nothing was deleted`,
+      cause: 'its snapshot may lack some of the keys, so the deletion could not be undone',
+      next: `${coordinator()} status\nthen: ${command}`,
+    });
   await operation.step('test the restore', () => verifyTakenSnapshot(cluster, saved, progress));
   for (const line of formatFindings(saved.file, saved)) terminal.show(line);
   for (const line of undoDeletionNotes(saved, counts)) terminal.show(line);
@@ -188,7 +180,7 @@ async function saveAndDelete(
     const deletion = await operation.step('delete', () =>
       progress.phase('Delete the keys', ({ note }) => {
         const onProgress = throttleProgress((deleted) => note(`${deleted} of ${total} keys`));
-        const ranges = deletionRanges(prefixes.map(parseEscapedKey));
+        const ranges = deletionRanges(selectedPrefixes(request).map(parseEscapedKey));
         return deleteKeys({ ranges, singleRanges, keyClient, clock: systemClock, onProgress, signal });
       }),
     );
@@ -225,15 +217,27 @@ async function countEach(
   return counts;
 }
 
+async function findSelectedPatroni(
+  cluster: Cluster,
+  counts: readonly PrefixKeyCount[],
+  request: DeletionRequest,
+): Promise<DeletionFacts['patroni']> {
+  const selected = counts
+    .filter(({ prefix, keys }) => keys > 0 && !isResetPrefix(prefix, request))
+    .map(({ prefix }) => formatKey(parseEscapedKey(prefix)));
+  if (selected.length === 0) return { clusters: [], problem: null };
+  const { clusters, problem } = await searchPatroni(cluster);
+  return {
+    clusters: clusters.filter(({ prefix }) => kubernetes.overlapsPrefixes(prefix, selected)),
+    problem,
+  };
+}
+
 async function observeWatchedKeys(
   keyClient: FailoverKeyClient,
   prefixes: readonly string[],
-): Promise<WatchedDeletion> {
-  const watched = await kubernetes.findWatchedPrefixes(
-    (prefix) => keysAtRevision(keyClient, prefixRange(Buffer.from(prefix, 'latin1')), '0'),
-    prefixes.map((prefix) => decodeLatin1(parseEscapedKey(prefix))),
-    Date.now(),
-  );
+): Promise<DeletionFacts['watched']> {
+  const watched = await findWatchedPrefixes(keyClient, prefixes);
   const ranges = deletionRanges(watched.map((prefix) => Buffer.from(prefix, 'latin1')));
-  return planWatchedDeletion(ranges, await countKeysInRanges(ranges, keyClient));
+  return { prefixes: watched, keys: await countKeysInRanges(ranges, keyClient) };
 }

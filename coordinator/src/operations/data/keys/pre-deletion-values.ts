@@ -1,6 +1,7 @@
 /** Kubernetes marks an object with finalizers before it deletes it, so an undo must restore the value before the mark. */
 import { EtcdError, formatKey, keyAfter, kubernetes, type StoredKey } from '@etcd-agent/etcd';
 import { dataRestoreCommand } from '../../../base/advice/refusals.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import { Failure } from '../../../base/failure.js';
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { keyDiffStateOf, type LiveKey, type SourceAndLiveKey } from './plan/restore-plan.js';
@@ -61,13 +62,15 @@ export class SkippedObjects {
     this.commands.push(`${dataRestoreCommand(formatKey(key), true)} --until @${markedSeconds} --dry-run`);
   }
 
-  warning(): string {
+  /** The command also fails, unless the objects exist again. */
+  warning(): Warning {
     const more = this.count - this.commands.length;
-    return [
+    const lines = [
       `skipping the objects that ${reason} (${this.count}); to restore them from the archive:`,
       ...this.commands,
       ...(more > 0 ? [`(${more} more)`] : []),
-    ].join('\n  ');
+    ];
+    return warning('existing', lines.join('\n  '));
   }
 
   /** The error for a request that selects no other keys. */

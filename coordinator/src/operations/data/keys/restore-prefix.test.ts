@@ -24,7 +24,7 @@ async function setUp(request: Partial<KeyRestoreRequest> = {}) {
   vi.spyOn(failoverKeyClientModule, 'openKeyClient').mockResolvedValue(keys.keyClient);
   const change = new RestorePrefixChange(
     world.context,
-    { prefix: '/a', overwrite: false, source: { revision: '2' }, ...request },
+    { prefix: '/a', withSiblings: true, overwrite: false, source: { revision: '2' }, ...request },
     () => {},
     false,
   );
@@ -154,3 +154,112 @@ it.each([
   const { outline, change } = await setUp({ overwrite });
   expect((await outline(change)).steps).toHaveLength(steps);
 });
+
+/** Revision 6 has `before`, and the next ones replace it with `live`. */
+async function setUpWith(
+  request: Partial<KeyRestoreRequest>,
+  before: Record<string, string>,
+  live: Record<string, string>,
+) {
+  const world = await setUp({ withSiblings: false, overwrite: true, source: { revision: '6' }, ...request });
+  await world.keys.deletePrefix('/');
+  world.keys.put(before);
+  await world.keys.deletePrefix('/');
+  world.keys.put(live);
+  return world;
+}
+
+it.each([
+  ['/size', { '/size': '1', '/size-max': '1' }, '/size --exact --revision 6 --overwrite\n'],
+  ['/db1', { '/db1/a': '1', '/db10/a': '1' }, '/db1/ --revision 6 --overwrite\n'],
+])('refuses to write the siblings of %s', async (prefix, before, narrower) => {
+  const { run, change, keys } = await setUpWith({ prefix }, before, {});
+  await expect(run(change)).rejects.toMatchObject({
+    parts: { exit: 'refused', next: expect.stringContaining(narrower) },
+  });
+  expect(keys.values).toEqual({});
+});
+
+it('accepts siblings that would not be written', async () => {
+  const before = { '/size': '1', '/size-max': '1' };
+  const { run, change, keys } = await setUpWith({ prefix: '/size' }, before, { ...before, '/size': '2' });
+  await run(change);
+  expect(keys.values).toEqual(before);
+});
+
+const patroni = {
+  '/db/config': '{"ttl":30}',
+  '/db/failover': '{"leader":"pg1"}',
+  '/db/failsafe': '{"pg1":"http://pg1:8008/patroni"}',
+  '/db/history': '[[1,100,"no recovery target specified"]]',
+  '/db/initialize': '7312345678901234567',
+  '/db/note': 'old',
+  '/db/status': '{"optime":100}',
+  '/db/sync': '{"leader":"pg1","sync_standby":"pg2"}',
+};
+
+it.each(['/db/', ''])(
+  "under %j, keeps Patroni's current keys, and restores no election key",
+  async (prefix) => {
+    const live = {
+      '/db/config': '{"ttl":40}',
+      '/db/history': '[[1,100,""],[2,200,""]]',
+      '/db/initialize': '7412345678901234567',
+      '/db/status': '{"optime":200}',
+      '/db/sync': '{"leader":"pg1","sync_standby":"pg3"}',
+    };
+    const { run, change, keys } = await setUpWith({ prefix }, patroni, live);
+    await run(change);
+    expect(keys.values).toEqual({ ...live, '/db/note': 'old' });
+  },
+);
+
+it('restores a deleted Patroni cluster paused, and without its election keys', async () => {
+  const { run, change, keys, scope } = await setUpWith({ prefix: '/db/', overwrite: false }, patroni, {});
+  expect((await change.observe(scope)).comparison.pausedPatroni).toEqual(['/db/']);
+  await run(change);
+  const { '/db/sync': _, '/db/failover': __, '/db/failsafe': ___, ...others } = patroni;
+  expect(keys.values).toEqual({ ...others, '/db/config': '{"ttl":30,"pause":true}' });
+});
+
+it("writes one of Patroni's keys with --exact", async () => {
+  const live = { ...patroni, '/db/config': '{"ttl":40}' };
+  const { run, change, keys } = await setUpWith({ prefix: '/db/config', exact: true }, patroni, live);
+  await run(change);
+  expect(keys.values).toEqual(patroni);
+});
+
+it("overwrites another application's config, but not Stolon's cluster data", async () => {
+  const stolon = (version: number) => ({ '/x/clusterdata': `{"formatVersion":${version},"keepers":{}}` });
+  const before = { '/x/config': '{"ttl":30}', ...stolon(1) };
+  const { run, change, keys } = await setUpWith({ prefix: '/x/' }, before, {
+    '/x/config': '{"ttl":40}',
+    ...stolon(2),
+  });
+  await run(change);
+  expect(keys.values).toEqual({ ...before, ...stolon(2) });
+});
+
+it.each<[Partial<KeyRestoreRequest>, object[], boolean]>([
+  [{}, [], true],
+  [{ force: true }, [], false],
+  [{ deleted: { revision: '7', lastRevision: '7' } }, [], false],
+  [{ deleted: { revision: '7', lastRevision: '7' } }, [{ kind: 'Owner', name: 'a', uid: '2' }], true],
+])(
+  'under a running API server, %j with the owners %j is refused: %s',
+  async (request, ownerReferences, isRefused) => {
+    const object = JSON.stringify({
+      apiVersion: 'v1',
+      kind: 'Thing',
+      metadata: { uid: '1', ownerReferences },
+    });
+    const { run, change, keys } = await setUpWith(
+      { prefix: '/registry/things/', ...request },
+      { '/registry/things/a': object },
+      {},
+    );
+    keys.put({ '/registry/masterleases/a': '' }, '7');
+    if (isRefused) await expect(run(change)).rejects.toThrow('API server is running');
+    else expect(await run(change)).toMatchObject({ created: 1 });
+  },
+);

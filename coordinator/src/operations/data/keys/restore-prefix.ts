@@ -3,14 +3,16 @@
  * the confirmation it repeats the comparison at that same revision, and writes the keys as they stream past.
  */
 
-import { decodeLatin1, type KeyRange, keyAfter, kubernetes, pageBytesMax } from '@etcd-agent/etcd';
+import { type KeyRange, keyAfter, pageBytesMax } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { isSnapshotFromCluster } from '../../backup/snapshots/snapshot-file.js';
 import type { AuditedSteps, Change, ChangeOutline, ResourceScope } from '../../runner/change.js';
+import { findWatchedPrefixes } from './api-servers.js';
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { openKeyClient } from './failover-key-client.js';
 import {
@@ -26,7 +28,12 @@ import { deletionRanges, invalidPrefixReason } from './plan/deletion-ranges.js';
 import { etcdRequestLimits, type SourceAndLiveKey } from './plan/restore-plan.js';
 import { PostgresKeys } from './postgres-keys.js';
 import { isMarkedForDeletion, SkippedObjects, withPreDeletionValues } from './pre-deletion-values.js';
-import { keyRestoreFailure, noKeysFailure, refuseFutureRevision } from './restore-failures.js';
+import {
+  keyAccessFailure,
+  keyRestoreFailure,
+  noKeysFailure,
+  refuseFutureRevision,
+} from './restore-failures.js';
 import { type KeyRestoreCounts, KeyWriter } from './restore-keys.js';
 import {
   describeRestoreSource,
@@ -36,6 +43,7 @@ import {
 } from './restore-request.js';
 import { SnapshotKeyReader } from './snapshot-key-reader.js';
 import { throttleProgress } from './throttle-progress.js';
+import { WriteReview } from './write-review.js';
 
 export interface PrefixComparison extends KeyDiffSummary {
   /** The cluster revision that the source was compared with. */
@@ -43,13 +51,17 @@ export interface PrefixComparison extends KeyDiffSummary {
   readonly sourceRevision: string;
   /** The number of missing Kubernetes objects that cannot be restored, because their intact value was compacted. */
   readonly compactedObjects: number;
-  readonly warnings: readonly string[];
+  /** The Patroni clusters whose missing configuration is restored with a pause. */
+  readonly pausedPatroni: readonly string[];
+  readonly warnings: readonly Warning[];
 }
 
 export interface KeyRestoreResult extends Readonly<KeyRestoreCounts> {
   readonly interrupted: boolean;
   readonly seconds: number;
 }
+
+type Revisions = Pick<PrefixComparison, 'revision' | 'sourceRevision'>;
 
 interface Observed {
   readonly cluster: Cluster;
@@ -72,6 +84,7 @@ export class RestorePrefixChange implements Change<Observed, number, KeyRestoreR
   readonly excludesMaintenance = false;
   readonly duringAdoption = 'onceTaken';
   private readonly ranges: readonly KeyRange[];
+  private readonly review: WriteReview;
   private snapshot: SnapshotKeyReader | undefined;
   private snapshotAfter: SnapshotKeyReader | undefined;
   private shown:
@@ -85,6 +98,7 @@ export class RestorePrefixChange implements Change<Observed, number, KeyRestoreR
     private readonly listsAllKeys: boolean,
   ) {
     this.ranges = keyRangesToRestore(request.prefix, request.exact);
+    this.review = new WriteReview(request);
   }
 
   async observe(scope: ResourceScope): Promise<Observed> {
@@ -97,8 +111,10 @@ export class RestorePrefixChange implements Change<Observed, number, KeyRestoreR
     const clusterId = (await readClusterRecord(cluster.state))?.clusterId;
     // The runner observes again after the prompt. A new comparison would treat the writes made during the prompt as
     // confirmed, and overwrite them.
+    const compared = this.shown?.comparison ?? (await this.compare(cluster, keyClient));
+    const warnings = this.review.check(await this.isApiServerRunning(keyClient));
     if (this.shown === undefined) {
-      this.shown = { clusterId, comparison: await this.compare(cluster, keyClient) };
+      this.shown = { clusterId, comparison: { ...compared, warnings: [...compared.warnings, ...warnings] } };
       this.onCompared(this.shown.comparison);
     }
     if (this.shown.clusterId !== clusterId)
@@ -158,7 +174,11 @@ export class RestorePrefixChange implements Change<Observed, number, KeyRestoreR
       });
       const { tally } = writer;
       const end = await writer
-        .restore(this.pairs(keyClient, comparison), request.overwrite, signal)
+        .restore(
+          this.protect(this.pairs(keyClient, comparison), this.postgresKeys(keyClient, comparison)),
+          request.overwrite,
+          signal,
+        )
         .catch((error: unknown) => {
           throw keyRestoreFailure(
             error,
@@ -190,12 +210,20 @@ export class RestorePrefixChange implements Change<Observed, number, KeyRestoreR
     this.snapshotAfter?.close();
   }
 
+  private async isApiServerRunning(keyClient: FailoverKeyClient): Promise<boolean> {
+    if (!this.review.writesObjects) return false;
+    const watched = await findWatchedPrefixes(keyClient, [this.request.prefix]).catch((error: unknown) => {
+      throw keyAccessFailure(error, 'cannot check for Kubernetes API servers');
+    });
+    return watched.length > 0;
+  }
+
   private async compare(cluster: Cluster, keyClient: FailoverKeyClient): Promise<PrefixComparison> {
     const {
       request,
       context: { progress },
     } = this;
-    const { prefix, source, deleted } = request;
+    const { source, deleted } = request;
     const fail = (error: unknown): never => {
       throw keyRestoreFailure(
         error,
@@ -217,36 +245,69 @@ export class RestorePrefixChange implements Change<Observed, number, KeyRestoreR
     const { revision } = await keyClient.call((client) => client.count(oneKey, '0')).catch(fail);
     refuseFutureRevision(request, revision);
     const skipped = new SkippedObjects();
-    const postgresKeys = new PostgresKeys(request.overwrite);
+    const postgresKeys = this.postgresKeys(keyClient, { revision, sourceRevision });
     const difference = await progress.phase('Compare the keys', ({ note }) =>
       summarizeKeyDiff(
-        postgresKeys.collect(this.pairs(keyClient, { revision, sourceRevision }, skipped)),
+        this.protect(this.pairs(keyClient, { revision, sourceRevision }, skipped), postgresKeys, this.review),
         throttleProgress((keys) => note(`${keys} keys`)),
         this.listsAllKeys,
       ).catch(fail),
     );
-    const { missing, changed, identical, leased } = difference.counts;
-    if (missing + changed + identical + leased === 0)
+    const { missing, changed, identical, leased, controlsPostgres } = difference.counts;
+    if (missing + changed + identical + leased + controlsPostgres === 0)
       throw skipped.count > 0 ? skipped.failure() : noKeysFailure(request);
-    const isRevert = request.exact === true && missing === 0;
     const warnings = [
       ...(skipped.count > 0 ? [skipped.warning()] : []),
-      ...postgresKeys.warnings(),
+      ...[...postgresKeys.paused].map((prefix) =>
+        warning(
+          'existing',
+          `Patroni cluster ${prefix} has lost its configuration, and will be restored paused`,
+        ),
+      ),
       ...(backend === undefined || isSnapshotFromCluster(backend, cluster.nodeAddresses)
         ? []
-        : ['the snapshot is from another cluster, or predates an address change']),
-      ...(!isRevert && kubernetes.overlapsPrefixes(decodeLatin1(parseEscapedKey(prefix)))
-        ? [
-            'if Kubernetes uses these keys, its controllers may delete restored objects whose owners are missing; stop the API servers first, or use --objects, --namespace or --crd',
-          ]
-        : []),
+        : [warning('requested', 'the snapshot is from another cluster, or predates an address change')]),
     ];
-    return { ...difference, revision, sourceRevision, compactedObjects: skipped.missing, warnings };
+    const pausedPatroni = [...postgresKeys.paused];
+    return {
+      ...difference,
+      revision,
+      sourceRevision,
+      compactedObjects: skipped.missing,
+      pausedPatroni,
+      warnings,
+    };
+  }
+
+  private postgresKeys(keyClient: FailoverKeyClient, { revision, sourceRevision }: Revisions): PostgresKeys {
+    return new PostgresKeys(async (key) => {
+      const range = { from: key, end: keyAfter(key) };
+      const source =
+        this.snapshot?.keys(range, this.request.deleted && sourceRevision) ??
+        keysAtRevision(keyClient, range, sourceRevision);
+      const values: Uint8Array[] = [];
+      for (const keys of [source, keysAtRevision(keyClient, range, revision)])
+        for await (const { value } of keys) values.push(value);
+      return values;
+    });
+  }
+
+  /** `--exact` names one key, and so asks for its unchanged value. */
+  private async *protect(
+    pairs: AsyncIterable<SourceAndLiveKey>,
+    postgresKeys: PostgresKeys,
+    review?: WriteReview,
+  ): AsyncGenerator<SourceAndLiveKey> {
+    for await (const found of pairs) {
+      const pair = this.request.exact ? found : await postgresKeys.protect(found);
+      review?.add(pair);
+      yield pair;
+    }
   }
 
   private async *pairs(
     keyClient: FailoverKeyClient,
-    { revision, sourceRevision }: Pick<PrefixComparison, 'revision' | 'sourceRevision'>,
+    { revision, sourceRevision }: Revisions,
     skipped?: SkippedObjects,
   ): AsyncGenerator<SourceAndLiveKey> {
     const { deleted } = this.request;

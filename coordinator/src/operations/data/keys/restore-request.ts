@@ -29,6 +29,10 @@ export interface KeyRestoreRequest extends KeyRestoreSource {
   /** If true, `prefix` is a whole key, and selects no longer ones. */
   readonly exact?: boolean;
   readonly overwrite: boolean;
+  readonly withSiblings?: boolean;
+  readonly force?: boolean;
+  /** A dry run only warns of a running API server, so that it can be used before that is stopped. */
+  readonly dryRun?: boolean;
 }
 
 export interface KeyRestoreSource {
@@ -40,7 +44,13 @@ export interface KeyRestoreSource {
 }
 
 export function fullRestoreCommand(request: KeyRestoreRequest): string {
-  return `${dataRestoreCommand(request.prefix, request.exact)} ${formatRestoreSourceFlags(request)}${request.overwrite ? ' --overwrite' : ''}`;
+  return [
+    dataRestoreCommand(request.prefix, request.exact),
+    formatRestoreSourceFlags(request),
+    ...(request.overwrite ? ['--overwrite'] : []),
+    ...(request.withSiblings ? ['--with-siblings'] : []),
+    ...(request.force ? ['--force'] : []),
+  ].join(' ');
 }
 
 export function formatRevisionRange<T extends string | number>({

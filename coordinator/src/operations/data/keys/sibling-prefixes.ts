@@ -3,10 +3,10 @@ import { keyAfter, prefixRange } from '@etcd-agent/etcd';
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { formatKey } from './key-text.js';
 import { deletionRanges } from './plan/deletion-ranges.js';
+import { isOwnPath, slash } from './plan/siblings.js';
 
 /** Each takes two requests, and a prefix can match millions of keys that have no further slash. */
 const siblingsMax = 20;
-const slash = 0x2f;
 
 /** Returns the first siblings with their key counts, or nothing if the prefix matches only its own path. */
 export async function findSiblingPrefixes(
@@ -32,5 +32,5 @@ export async function findSiblingPrefixes(
     }
   }
   const own = formatKey(prefix);
-  return siblings.every((each) => each.prefix === own || each.prefix === `${own}/`) ? [] : siblings;
+  return siblings.every((each) => isOwnPath(each.prefix, own)) ? [] : siblings;
 }

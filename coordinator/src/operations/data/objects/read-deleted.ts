@@ -4,6 +4,7 @@ import { decodeLatin1, formatKey, kubernetes, ProtobufMessage, readSegmentFile }
 import { withFileReader } from '@etcd-agent/platform';
 import { historyLimits, ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { dataRestoreCommand } from '../../../base/advice/refusals.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
@@ -87,14 +88,20 @@ export async function readDeletedObjects(
   };
 }
 
-function omissionWarnings(members: readonly DeletedMember[], selected: ReadonlySet<DeletedMember>): string[] {
+function omissionWarnings(
+  members: readonly DeletedMember[],
+  selected: ReadonlySet<DeletedMember>,
+): Warning[] {
   const names = members
     .filter((member) => !selected.has(member) && !member.isUnrelated)
     .filter(({ object }) => object.relation === 'root' && object.content === undefined)
     .map(({ name }) => name);
   if (names.length === 0) return [];
   return [
-    `${formatRoots([...new Set(names)])}: not selected, and the owner is unreadable; such a dependent needs its own --only`,
+    warning(
+      'unknown',
+      `${formatRoots([...new Set(names)])}: not selected, and the owner is unreadable; such a dependent needs its own --only`,
+    ),
   ];
 }
 
@@ -102,13 +109,16 @@ async function terminationWarnings(
   { keyClient, root }: DeletedRequest,
   objects: readonly kubernetes.SourceObject[],
   deleted: RevisionRange,
-): Promise<string[]> {
+): Promise<Warning[]> {
   const range = { first: Number(deleted.revision), last: Number(deleted.lastRevision) };
   const updated = await kubernetes.findOpaqueUpdates(createLiveObjectReader(keyClient), root, objects, range);
   return updated.map((object) => {
     const name = kubernetes.objectName(object, kubernetes.formatObjectKind(object));
     const until = Math.min(range.first, Number(object.modRevision)) - 1;
-    return `${name} is unreadable and changed at the same time, so it may be terminating; if kubectl shows a deletionTimestamp: ${dataRestoreCommand(escapedKey(object.key), true)} --until ${until} --overwrite`;
+    return warning(
+      'unknown',
+      `${name} is unreadable and changed at the same time, so it may be terminating; if kubectl shows a deletionTimestamp: ${dataRestoreCommand(escapedKey(object.key), true)} --until ${until} --overwrite`,
+    );
   });
 }
 
@@ -187,7 +197,7 @@ function readFromHosts(
         exit: 'failed',
         what: `the deletion began before the history on ${node}, which starts after revision ${found.historyAfter}`,
       });
-    for (const warning of warnings) context.terminal.show(`warning: ${warning}`);
+    for (const text of warnings) context.terminal.show(warning('existing', text));
     return members;
   });
 }

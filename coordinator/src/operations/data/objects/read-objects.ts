@@ -1,5 +1,6 @@
 /** Reads a Namespace or CRD and its objects from an earlier revision or a snapshot. */
 import { applicationKeyRanges, kubernetes, type StoredKey } from '@etcd-agent/etcd';
+import type { Warning } from '../../../base/advice/warning.js';
 import { Failure } from '../../../base/failure.js';
 import type { PhaseReporter } from '../../../base/progress.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -31,7 +32,7 @@ export interface ObjectSelection extends Omit<ObjectRestoreRequest, 'target'> {
   readonly command?: string;
   /** The keys whose intact values precede the available history. */
   readonly unavailable?: readonly string[];
-  readonly selectionWarnings?: readonly string[];
+  readonly selectionWarnings?: readonly Warning[];
   readonly objects: readonly kubernetes.SourceObject[];
   /** The deleted keys that are not among the objects, because their layout is unknown. */
   readonly unparsed?: readonly string[];

@@ -2,6 +2,7 @@
 
 import { kubernetes } from '@etcd-agent/etcd';
 import type { AgentMethods, RpcResult } from '@etcd-agent/protocol';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import { Failure } from '../../../base/failure.js';
 import type { RevisionRange } from '../keys/restore-request.js';
 import { formatRoots, listDeletionsAdvice, type UndoOptions, undoObjectsCommand } from './find-deletion.js';
@@ -17,7 +18,7 @@ export interface DeletedMember {
 export interface ChosenDeletion {
   readonly deleted: RevisionRange;
   readonly only: readonly string[];
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
 }
 
 type Range = { readonly first: number; readonly last: number };
@@ -52,7 +53,12 @@ export function chooseLatestDeletion(
     deleted: revisionRangeOf({ first, last }),
     only: found.map(({ name }) => name),
     warnings: found.flatMap(({ name, previous }) =>
-      previous ? `${name} was also deleted earlier; to undo that instead: ${commandFor(name, previous)}` : [],
+      previous
+        ? warning(
+            'harmless',
+            `${name} was also deleted earlier; to undo that instead: ${commandFor(name, previous)}`,
+          )
+        : [],
     ),
   };
 }

@@ -1,6 +1,7 @@
 /** Reports the deleted keys whose layout does not reveal whether they belonged to a Namespace or CRD. */
 import { applicationKeyRanges, decodeLatin1, formatKey, kubernetes, walkKeys } from '@etcd-agent/etcd';
 import { dataRestoreCommand } from '../../../base/advice/refusals.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { FailoverKeyClient } from '../keys/failover-key-client.js';
 import { formatRestoreSourceFlags, type KeyRestoreSource } from '../keys/restore-request.js';
 import { keyRangeUnderPrefix } from './live-reader.js';
@@ -37,7 +38,7 @@ export async function missingUnparsedKeys(
 
 export function unparsedKeyWarnings(
   selection: KeyRestoreSource & { readonly sourceRevision: string; readonly unparsed?: readonly string[] },
-): string[] {
+): Warning[] {
   const { unparsed = [], deleted, sourceRevision } = selection;
   if (unparsed.length === 0) return [];
   // The revisions of a deletion cover only the keys that were parsed.
@@ -50,5 +51,5 @@ export function unparsedKeyWarnings(
     ...commands,
     ...(unparsed.length > commands.length ? [`(${unparsed.length - commands.length} more)`] : []),
   ];
-  return [lines.join('\n  ')];
+  return [warning('unknown', lines.join('\n  '))];
 }

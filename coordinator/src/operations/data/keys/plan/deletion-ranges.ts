@@ -22,23 +22,3 @@ export function invalidPrefixReason(prefixes: readonly Uint8Array[]): string | u
 export function deletionRanges(prefixes: readonly Uint8Array[]): readonly KeyRange[] {
   return applicationKeyRanges(prefixes.map(prefixRange));
 }
-
-/** Each takes a round trip and a disk sync, so more would take minutes. */
-const singleDeletesMax = 5_000;
-
-export interface WatchedDeletion {
-  /** The keys that each need a revision of their own. */
-  readonly singleRanges: readonly KeyRange[];
-  readonly warnings: readonly string[];
-}
-
-/** A Kubernetes watch resumes after the last revision that it saw, and misses the other changes of that revision. */
-export function planWatchedDeletion(ranges: readonly KeyRange[], keys: number): WatchedDeletion {
-  if (keys <= singleDeletesMax) return { singleRanges: ranges, warnings: [] };
-  return {
-    singleRanges: [],
-    warnings: [
-      `a Kubernetes API server is running, and its clients can miss deletes of more than ${singleDeletesMax} keys; restart the API servers and the controllers after the deletion`,
-    ],
-  };
-}

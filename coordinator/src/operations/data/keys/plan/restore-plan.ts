@@ -1,7 +1,14 @@
 /** Decides which keys `data restore` writes, and how many fit in a transaction. */
 import type { GuardedPut, StoredKey } from '@etcd-agent/etcd';
 
-export const keyDiffStates = ['missing', 'changed', 'identical', 'leased', 'onlyInCluster'] as const;
+export const keyDiffStates = [
+  'missing',
+  'changed',
+  'identical',
+  'leased',
+  'controlsPostgres',
+  'onlyInCluster',
+] as const;
 export type KeyDiffState = (typeof keyDiffStates)[number];
 
 export interface LiveKey extends StoredKey {
@@ -12,23 +19,30 @@ export interface LiveKey extends StoredKey {
 export interface SourceAndLiveKey {
   readonly source: StoredKey | undefined;
   readonly live: LiveKey | undefined;
+  /** Set for a key of Patroni or Stolon that must stay as it is. */
+  readonly controlsPostgres?: true;
 }
 
 /**
  * A lease on either side excludes a key. Restoring it without its lease would make a lock or a registration permanent,
  * and overwriting it would detach it from its current lease.
  */
-export function keyDiffStateOf({ source, live }: SourceAndLiveKey): KeyDiffState {
+export function keyDiffStateOf({ source, live, controlsPostgres }: SourceAndLiveKey): KeyDiffState {
+  if (controlsPostgres) return 'controlsPostgres';
   if (source === undefined) return 'onlyInCluster';
   if (source.lease !== '0' || (live !== undefined && live.lease !== '0')) return 'leased';
   if (live === undefined) return 'missing';
   return Buffer.compare(source.value, live.value) === 0 ? 'identical' : 'changed';
 }
 
+export function isWritten(pair: SourceAndLiveKey, overwrite: boolean): boolean {
+  const state = keyDiffStateOf(pair);
+  return state === 'missing' || (state === 'changed' && overwrite);
+}
+
 /** Returns the write for a key, or undefined if there is none. The bytes are copied, so that their page can be freed. */
 export function guardedPutFor(pair: SourceAndLiveKey, overwrite: boolean): GuardedPut | undefined {
-  const state = keyDiffStateOf(pair);
-  if (state !== 'missing' && !(state === 'changed' && overwrite)) return undefined;
+  if (!isWritten(pair, overwrite)) return undefined;
   const { key, value } = pair.source!;
   return { key: Buffer.from(key), value: Buffer.from(value), modRevision: pair.live?.modRevision ?? '0' };
 }

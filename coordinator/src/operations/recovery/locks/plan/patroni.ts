@@ -6,7 +6,7 @@
 import { formatKey, type KeyEdit, parseJsonObject } from '@etcd-agent/etcd';
 
 /** Each of these names servers that may become the primary. The leader recreates the ones that it needs. */
-const electionKeys = ['leader', 'sync', 'failover', 'failsafe'];
+export const electionKeys = ['leader', 'sync', 'failover', 'failsafe'];
 /**
  * These describe PostgreSQL, which a restore does not roll back: its system identifier, WAL position and timelines.
  * Patroni exits if the first is outdated, and needs the others to keep a lagging replica from being promoted.
@@ -109,7 +109,7 @@ function valuesToKeep(current: ReadonlyMap<string, string>): Map<string, string>
 }
 
 /** Appends the setting, because serializing the object again would round large numbers. The last duplicate wins. */
-function pausedConfig(config: string | undefined): string | undefined {
+export function pausedConfig(config: string | undefined): string | undefined {
   const settings = parseJsonObject(config ?? '');
   if (config === undefined || settings === undefined || Object.keys(settings).length === 0) return undefined;
   return settings.pause === true ? config : `${config.trimEnd().slice(0, -1)},"pause":true}`;
