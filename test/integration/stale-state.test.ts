@@ -118,6 +118,31 @@ test('if no agent answers at its stored address, state refresh -f finds the agen
   await expectCurrent('copy');
 });
 
+test('after two directories have given one generation to different values, the loser is stale until it is refreshed', async () => {
+  cpSync(cluster.stateDir, path('loser'), { recursive: true });
+  const loserFile = path('loser.yaml');
+  writeFileSync(loserFile, readFileSync(cluster.topologyFile, 'utf8').replace('hang: 45s', 'hang: 55s'));
+  const retry = ['apply', '-f', loserFile, '--yes'];
+  const { generation } = cluster.record()!;
+  // As in a race, the loser stores its generation, but no agent receives it.
+  await Promise.all(cluster.nodes.map((node) => node.terminateAgent()));
+  expectExit(await on('loser', ...retry), 5);
+  await cluster.startAgents();
+  edit('hang: 45s', 'hang: 50s');
+  await cluster.must(apply());
+  for (const state of [cluster.stateDir, path('loser')])
+    expect(cluster.record(state)!.generation).toBe(generation + 1);
+
+  expectExit(await on('loser', ...retry), 6, 'state refresh');
+  expectExit(await on('loser', ...retry, '--dry-run', '--exit-code'), 6, 'state refresh');
+  const status = await on('loser', 'status');
+  expectExit(status, 3);
+  expect((await runSuggestedCommand(status)).stdout).toContain('healing.hang: "55s" -> "50s"');
+  await expectCurrent('loser');
+  expectExit(await on('loser', ...retry), 0);
+  expect((await cluster.coordinator(['status'])).stdout).toContain('state directory is stale');
+});
+
 async function expectCurrent(state: string): Promise<void> {
   const { generation, clusterId, members } = cluster.record()!;
   expect(cluster.record(path(state))).toMatchObject({ generation, clusterId, members });

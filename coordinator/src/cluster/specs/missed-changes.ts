@@ -1,4 +1,4 @@
-/** Compares an agent's outdated spec with the current one. This module has no side effects. */
+/** Compares the agents' specs with the current ones. This module has no side effects. */
 import { isDeepStrictEqual } from 'node:util';
 import type { MemberSpec } from '@etcd-agent/protocol';
 
@@ -24,8 +24,7 @@ const subjects: Readonly<Record<string, (spec: MemberSpec) => unknown>> = {
 };
 
 export function compareSpecs(older: MemberSpec, current: MemberSpec): MissedChange {
-  // The transfer to the agent drops undefined fields.
-  const sent = JSON.parse(JSON.stringify(current)) as MemberSpec;
+  const sent = asSent(current);
   const hasPins = ({ agents }: MemberSpec): boolean =>
     agents.some(({ publicKeySha256 }) => publicKeySha256 !== undefined);
   return {
@@ -35,4 +34,30 @@ export function compareSpecs(older: MemberSpec, current: MemberSpec): MissedChan
       .map(([name]) => name),
     lacksKeyPins: hasPins(sent) && !hasPins(older),
   };
+}
+
+/** The outcome if two state directories have given one generation to different specs. */
+export interface SpecRace {
+  /** The other directory's specs. */
+  readonly rivals: readonly MemberSpec[];
+  /**
+   * True if no agent has this directory's spec. If each directory has reached some agents, neither is stale, and the
+   * first to send a new generation wins.
+   */
+  readonly isLost: boolean;
+}
+
+export const noRace: SpecRace = { rivals: [], isLost: false };
+
+/** Ignores the received specs of other generations. */
+export function compareGeneration(current: readonly MemberSpec[], received: readonly MemberSpec[]): SpecRace {
+  const peers = received.filter(({ generation }) => generation === current[0]?.generation);
+  const sent = current.map(asSent);
+  const rivals = peers.filter((spec) => !sent.some((each) => isDeepStrictEqual(each, spec)));
+  return { rivals, isLost: rivals.length > 0 && rivals.length === peers.length };
+}
+
+/** The transfer to the agent drops undefined fields. */
+function asSent(spec: MemberSpec): MemberSpec {
+  return JSON.parse(JSON.stringify(spec)) as MemberSpec;
 }

@@ -1,6 +1,6 @@
 /** Tests which specs and generations are published, and that the record is saved first. */
 
-import type { MemberSpec } from '@etcd-agent/protocol';
+import { Fault, type MemberSpec } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
 import { addRevocations } from '../../store/ca/ledger/ledger.js';
 import type { ClusterRecord } from '../../store/state/records.js';
@@ -84,6 +84,62 @@ describe("publishing each node's configuration (spec) to the agents", () => {
     });
     expect([(await readClusterRecord(cluster.state))?.unwanted, sent, kept]).toEqual([[], [], false]);
   });
+
+  /** The agents that `others` names have received generation 3 from a directory that removes n2. */
+  async function afterRace(others: readonly string[]) {
+    const { cluster, record, sent, links } = await setUp([2, 2, 2]);
+    await publishSpecs(cluster, record, fakeConnections(links));
+    const received = sent.splice(0);
+    const raced = links.map(({ nodeAddress }, index) => {
+      const spec = { ...received[index]!, ...(others.includes(nodeAddress.name) && { unwanted: ['n2'] }) };
+      return fakeLink(
+        nodeAddress,
+        { 'spec.get': () => ({ spec }), 'spec.apply': ({ spec }) => ({ changed: sent.push(spec) > 0 }) },
+        3,
+      );
+    });
+    return { cluster, record, sent, connections: fakeConnections(raced) };
+  }
+
+  it('is refused if every agent has received the same generation from another state directory', async () => {
+    const { cluster, record, sent, connections } = await afterRace(['n0', 'n1', 'n2']);
+    await expect(publishSpecs(cluster, record, connections)).rejects.toMatchObject({
+      exitCode: 6,
+      parts: { next: expect.stringContaining('state refresh') },
+    });
+    expect(sent).toEqual([]);
+  });
+
+  it('reports a stale directory if another one sends the same generation first', async () => {
+    const { cluster, record, sent, links } = await setUp([2, 2, 2]);
+    await publishSpecs(cluster, record, fakeConnections(links));
+    const raced = sent.map((spec, index) =>
+      fakeLink(
+        links[index]!.nodeAddress,
+        {
+          'spec.get': () => ({ spec: { ...spec, generation: 4 } }),
+          'spec.apply': () => Promise.reject(new Fault('staleGeneration', 'different content')),
+        },
+        3,
+      ),
+    );
+    await expect(
+      publishSpecs(cluster, { ...record, unwanted: ['n2'] }, fakeConnections(raced)),
+    ).rejects.toThrow('this state directory is stale');
+  });
+
+  it.each([
+    [['n1'], false, [4, 4, 4]],
+    [[], true, []],
+  ])(
+    'sends a new generation only if another directory has reached some agents first: %j',
+    async (others, isPublished, generations) => {
+      const { cluster, record, sent, connections } = await afterRace(others);
+      expect(await areSpecsPublished(cluster, record, connections)).toBe(isPublished);
+      await publishSpecs(cluster, record, connections);
+      expect(sent.map(({ generation }) => generation)).toEqual(generations);
+    },
+  );
 
   it('skips a re-enrolled node and suggests the bootstrap command, which also issues its certificates', async () => {
     const { cluster, record, sent, links } = await setUp([3, 3, 0]);

@@ -27,7 +27,13 @@ import { type Cluster, openCluster, readClusterRecord } from '../record/open-clu
 import { syncRevocations } from '../revocation/revocation.js';
 import { sendMissingSecrets } from '../secrets/send-missing-secrets.js';
 import { findOutdatedState } from '../state-copies/find-newer.js';
-import { compareSpecs, type MissedChange } from './missed-changes.js';
+import {
+  compareGeneration,
+  compareSpecs,
+  type MissedChange,
+  noRace,
+  type SpecRace,
+} from './missed-changes.js';
 import { memberSpecs, type SpecInputs, specDigests } from './specs.js';
 
 export interface PublishSpecsResult {
@@ -62,7 +68,9 @@ export async function publishSpecs(
       ? { ...given, etcdVersion: await currentEtcdVersion(connections, desired, given) }
       : given;
   const unpinned = await specInputs(cluster, record);
-  const isNew = specDigests(unpinned).specsSha256 !== record.specsSha256;
+  const isNew =
+    specDigests(unpinned).specsSha256 !== record.specsSha256 ||
+    (await refuseLostRace(cluster, record, connections)).rivals.length > 0;
   const inputs = isNew
     ? { ...unpinned, record: await withKeyPins(cluster, record, connections.links) }
     : unpinned;
@@ -79,6 +87,8 @@ export async function publishSpecs(
       await restoreSpec(cluster, link, spec);
     } else if (link.hello.generation < next.generation) await link.call('spec.apply', { spec });
   });
+  if (responses.unreachable.some(({ failure }) => failure.parts.exit === 'refused'))
+    await refuseLostRace(cluster, next, connections);
   await sendMissingSecrets(cluster, connections.links);
   return {
     record: next,
@@ -113,7 +123,7 @@ export async function findMissedChanges(
     const older = olderSpecs.find(({ node }) => node === spec.node);
     const isOutdated =
       older?.cluster.bootstrapId === record.bootstrapId &&
-      older.generation < record.generation &&
+      older.generation <= record.generation &&
       older.hold === undefined;
     return isOutdated ? compareSpecs(older, spec) : [];
   });
@@ -148,8 +158,56 @@ export async function areSpecsPublished(
 ): Promise<boolean> {
   return (
     specDigests(await specInputs(cluster, record)).specsSha256 === record.specsSha256 &&
-    links.every(({ hello }) => hello.generation === 0 || hello.generation >= record.generation)
+    links.every(({ hello }) => hello.generation === 0 || hello.generation >= record.generation) &&
+    (await queryRace(cluster, record, links)).rivals.length === 0
   );
+}
+
+/** Compares the agents' specs with those that this state directory has sent under the record's generation. */
+export async function findRace(
+  cluster: Cluster,
+  record: ClusterRecord | undefined,
+  received: readonly MemberSpec[],
+): Promise<SpecRace> {
+  if (!isSettled(record) || record.adoption !== undefined) return noRace;
+  const inputs = await specInputs(cluster, record);
+  const isComplete = inputs.nodeAddresses.every(
+    ({ name }) => inputs.certificates.has(name) || record.unwanted.includes(name),
+  );
+  // After an unsent change, the state no longer yields the specs that were sent.
+  if (!isComplete || specDigests(inputs).specsSha256 !== record.specsSha256) return noRace;
+  return compareGeneration(memberSpecs(inputs, record.generation), received);
+}
+
+async function queryRace(
+  cluster: Cluster,
+  record: ClusterRecord,
+  links: readonly NodeLink[],
+): Promise<SpecRace> {
+  const responded = await collectAnswers(links, 'the member configuration', ({ call }) =>
+    call('spec.get', {}),
+  );
+  return findRace(
+    cluster,
+    record,
+    responded.flatMap(({ value }) => value.spec ?? []),
+  );
+}
+
+/** Throws StaleStateFailure if the agents have received the record's generation from another state directory instead. */
+export async function refuseLostRace(
+  cluster: Cluster,
+  record: ClusterRecord,
+  { links }: AgentConnections,
+): Promise<SpecRace> {
+  const race = await queryRace(cluster, record, links);
+  if (!race.isLost) return race;
+  throw new StaleStateFailure({
+    exit: 'refused',
+    what: `this state directory is stale: the agents have received configuration generation ${record.generation} from another one`,
+    where: race.rivals.map(({ node }) => `${node} has a different configuration`),
+    ...refusalAdvice.stateStale(),
+  });
 }
 
 async function specInputs({ state, topology, nodeAddresses }: Cluster, record: ClusterRecord) {
@@ -172,7 +230,7 @@ export async function publishSpecsToAll(...order: Parameters<typeof publishSpecs
   return record;
 }
 
-/** The agents have a newer generation than the state directory. */
+/** The agents have changes that the state directory lacks. */
 export class StaleStateFailure extends Failure {}
 
 /**

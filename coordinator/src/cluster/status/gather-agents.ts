@@ -1,6 +1,6 @@
 /** Queries every agent for `status`, without interpreting the responses. */
 
-import { DialError } from '@etcd-agent/platform';
+import { DialError, ignoreErrors } from '@etcd-agent/platform';
 import {
   Fault,
   type HealStatus,
@@ -26,6 +26,8 @@ import { OutdatedCaFailure } from '../link/missed-rotation.js';
 import { queryOutages, recentOutagesMs } from '../outages/read-outages.js';
 import type { Cluster } from '../record/open-cluster.js';
 import { lacksAny } from '../revocation/revocation.js';
+import { noRace } from '../specs/missed-changes.js';
+import { findRace } from '../specs/publish-specs.js';
 import { queryAgentUploads } from './backups/gather-uploads.js';
 import { markAdoptedCertificate } from './security/adopted-certificates.js';
 import type { HardeningFacts } from './security/hardening.js';
@@ -99,9 +101,11 @@ export async function viewAgents(
     links.map(async (link) => {
       const optional = optionalQueries(link, unread);
       try {
-        const spec = link.hello.generation === generation ? null : (await link.call('spec.get', {})).spec;
-        if (spec !== null) specs.push(spec);
-        return await queryAgent(link, optional, cluster, adopted !== undefined, revoked);
+        const [report] = await Promise.all([
+          queryAgent(link, optional, cluster, adopted !== undefined, revoked),
+          link.call('spec.get', {}).then(({ spec }) => spec && specs.push(spec)),
+        ]);
+        return report;
       } catch (error) {
         const { nodeAddress } = link;
         const healing =
@@ -131,6 +135,11 @@ export async function viewAgents(
       pendingRestart: observation?.pendingRestart ?? null,
     };
   });
+  const newer = specs
+    .filter((spec) => spec.generation > generation)
+    .sort((a, b) => b.generation - a.generation);
+  // A damaged node record has its own problem.
+  const race = (await findRace(cluster, record, specs).catch(ignoreErrors(DamagedStateFailure))) ?? noRace;
   const hashed = reports.flatMap(({ node, observation }) =>
     observation.certificates.map((each) => markAdoptedCertificate({ node, ...each }, adopted)),
   );
@@ -143,10 +152,11 @@ export async function viewAgents(
     caOutdated: failures.some(({ failure }) => failure instanceof OutdatedCaFailure),
     failures: failed,
     unread: unread.filter(({ node }) => reports.some((report) => report.node === node)),
-    olderSpecs: specs.filter((spec) => spec.generation <= generation),
-    newerSpec: specs
-      .filter((spec) => spec.generation > generation)
-      .sort((a, b) => b.generation - a.generation)[0],
+    olderSpecs: [
+      ...specs.filter((spec) => spec.generation < generation),
+      ...(race.isLost ? [] : race.rivals),
+    ],
+    newerSpec: newer[0] ?? (race.isLost ? race.rivals[0] : undefined),
   };
 }
 

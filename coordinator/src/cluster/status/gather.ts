@@ -165,7 +165,7 @@ export async function gatherClusterFacts(
     knownCas,
     operatorRevoked,
   };
-  return { ...facts, stale: undefined, ...(await staleFacts(cluster, agents.newerSpec)) };
+  return { ...facts, stale: undefined, ...(await staleFacts(cluster, agents.newerSpec, record)) };
 }
 
 /** The facts about the state directory itself. */
@@ -209,11 +209,12 @@ async function checkPeerPorts(
 async function staleFacts(
   { state, session }: Cluster,
   spec: MemberSpec | undefined,
+  compared: ClusterRecord | undefined,
 ): Promise<Partial<ClusterStatusInputs>> {
   if (spec === undefined) return {};
   // Reread the cluster record before reporting it as stale. A concurrent command may have just updated it.
   const generation = (await readClusterRecord(state))?.generation ?? 0;
-  if (generation >= spec.generation) return {};
+  if (generation >= spec.generation && generation !== compared?.generation) return {};
   const endpoints = spec.agents
     .filter(({ name }) => !spec.unwanted.includes(name))
     .map(({ name, clientURLs }) => ({

@@ -3,10 +3,11 @@
  * audit. A dry run stops before the confirmation. A real run holds the state lock except while waiting at the prompt.
  * Changes marked `urgent` do not take the lock.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { rerunCommand } from '../../base/advice/suggested-commands.js';
-import type { Warning } from '../../base/advice/warning.js';
+import { type Warning, warning } from '../../base/advice/warning.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { withAlertsSuppressed, withMaintenancePaused } from '../../cluster/agents/agent-lease.js';
@@ -21,7 +22,7 @@ import {
   stepsAfterChange,
 } from '../../cluster/patroni/plan/conflicts.js';
 import { type Cluster, readCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
-import { refuseStaleState } from '../../cluster/specs/publish-specs.js';
+import { refuseLostRace, refuseStaleState } from '../../cluster/specs/publish-specs.js';
 import { auditFailure } from '../../store/audit/audit.js';
 import { markInterruptedChangeDone } from '../../store/audit/audit-log.js';
 import type { AuditedOperation } from '../../store/audit/operation.js';
@@ -123,7 +124,7 @@ class Run<O, P, R> implements ResourceScope {
     else if (steps.length === 0) await markInterruptedChangeDone(this.state, change.action);
     if (steps.length === 0) return { kind: 'nothingToDo', ...stopped };
 
-    for (const warning of warnings) this.context.terminal.show(warning);
+    for (const text of warnings) this.context.terminal.show(text);
     const consent = await this.confirm(first);
     if (consent === 'declined') {
       await this.auditRefusal('declined', first.outline);
@@ -172,7 +173,10 @@ class Run<O, P, R> implements ResourceScope {
     const connections = await connectToAgents(cluster, nodeAddresses, mayBeExpired);
     for (const link of connections.links) this.defer(() => link.close());
     const record = this.change.urgent === true ? undefined : await readClusterRecord(this.state);
-    if (record !== undefined) refuseStaleState(record, connections);
+    if (record !== undefined) {
+      refuseStaleState(record, connections);
+      await refuseLostRace(cluster, record, connections);
+    }
     this.connections = connections;
     return connections;
   }
@@ -318,7 +322,7 @@ class Run<O, P, R> implements ResourceScope {
     const { state, change, context } = this;
     if (change.urgent !== true) return state;
     const warn = ({ message }: Error) =>
-      context.terminal.show(`warning: cannot write the audit log: ${message}`);
+      context.terminal.show(warning('emergency', `cannot write the audit log: ${message}`));
     return { append: (...entry) => state.append(...entry).catch(warn) };
   }
 

@@ -56,7 +56,7 @@ function staleState({
   const { cause, next } = refusalAdvice.stateStale();
   return problemOf('stateStale', {
     severity: 'warning',
-    cause: `this state directory is stale: it has configuration generation ${generation}, but the agents have ${agentGeneration}`,
+    cause: `this state directory is stale: it has configuration generation ${generation}, but the agents have ${agentGeneration === generation ? 'other content under that number' : agentGeneration}`,
     detail: cause,
     consequence: 'It cannot change or fully diagnose the cluster',
     actions: advisedActions(next),

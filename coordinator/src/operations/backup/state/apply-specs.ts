@@ -12,6 +12,7 @@ import {
   readClusterRecord,
 } from '../../../cluster/record/open-cluster.js';
 import { lacksAny } from '../../../cluster/revocation/revocation.js';
+import { findRace } from '../../../cluster/specs/publish-specs.js';
 import { memberSpecs, specDigests } from '../../../cluster/specs/specs.js';
 import { loginFile } from '../../../store/ca/etcd-login-file.js';
 import { addRevocations } from '../../../store/ca/ledger/ledger.js';
@@ -57,12 +58,15 @@ async function missingLogin(
 
 /** Computes the changes that the state directory needs, or returns undefined if it is up to date. */
 async function updateOf(
-  { state, topology }: Cluster,
+  cluster: Cluster,
   stored: ClusterRecord | undefined,
   { newest, responses }: AgentSpecs,
 ): Promise<Update | undefined> {
   if (newest === undefined || newest.generation < (stored?.generation ?? 0)) return undefined;
-  if (newest.generation === stored?.generation && stored.specsSha256 !== unknownSpecDigest) return undefined;
+  const { state, topology } = cluster;
+  const received = [...responses.values()].flatMap(({ spec }) => spec ?? []);
+  const isKnown = newest.generation === stored?.generation && stored.specsSha256 !== unknownSpecDigest;
+  if (isKnown && !(await findRace(cluster, stored, received)).isLost) return undefined;
   const now = new Date().toISOString();
   const enrolled: NodeRecord[] = [];
   const unidentified: string[] = [];

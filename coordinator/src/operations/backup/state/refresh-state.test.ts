@@ -29,11 +29,20 @@ async function publishElsewhere(generations: number[], change: Partial<ClusterRe
   for (const [at, node] of fake.nodes.entries()) node.spec = memberSpecs(inputs, generations[at]!)[at];
 }
 
-it.each([2, 3])('keeps the record of generation 3 if the agents have generation %i', async (generation) => {
+it.each([
+  ['an older generation', 2, { unwanted: ['etcd2'] }],
+  ['its specs', 3, {}],
+])('keeps the record if the agents have %s', async (_, generation, change) => {
   const before = await fake.record();
-  await publishElsewhere([generation, generation, generation], { unwanted: ['etcd2'] });
+  await publishElsewhere([generation, generation, generation], change);
   await refresh();
   expect(await fake.record()).toEqual(before);
+});
+
+it('takes the specs that another directory has sent under the same generation', async () => {
+  await publishElsewhere([3, 3, 3], { unwanted: ['etcd2'] });
+  await refresh();
+  expect(await fake.record()).toMatchObject({ generation: 3, unwanted: ['etcd2'] });
 });
 
 it('takes the settings and login of the newest spec, and the revocations of every agent', async () => {
