@@ -208,7 +208,6 @@ describe.runIf(needs('s3'))('the log in S3', () => {
   test('a replay across a key rotation asks for both recovery files, and works with them', async () => {
     const rotated = join(cluster.dir, 'rotated.txt');
     await cluster.must(['backup', 'init', '--rotate', '--recovery-file', rotated]);
-    expectExit(await apply(true), 0);
     const revision = await world.waitForUpload(await put('rotated'));
     const failed = await verify(revision);
     appendFileSync(world.recoveryFile, readFileSync(rotated));

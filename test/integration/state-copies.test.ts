@@ -149,7 +149,7 @@ test('an import restores the issued certificates and the revocations, and later 
 test('a key rotation replaces the copies, and names the agent that it missed', async () => {
   await cluster.node('etcd2').terminateAgent();
   const rotated = await run('backup', 'init', '--rotate', ...withKey('second'));
-  expectExit(rotated, 0, 'etcd2 keeps a copy that the previous recovery file opens');
+  expectExit(rotated, 3, 'etcd2 keeps a copy that the previous recovery file opens');
   await cluster.node('etcd2').startAgent();
   expectExit(
     await on('rotated', 'state', 'import', copyOn('etcd0'), ...withKey()),

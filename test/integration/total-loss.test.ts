@@ -239,7 +239,7 @@ function defineTests({ address, auth }: { address?: string; auth: boolean }): vo
     await bucket.delete(planted);
   });
 
-  test('after the backup encryption key is rotated, status lists the agents that lack it, and the previous key opens no new backup', {
+  test('after the backup encryption key is rotated, the agents use it at once, and the previous key opens no new backup', {
     tags: 'extended',
   }, async () => {
     const unconfigured = async () =>
@@ -250,11 +250,9 @@ function defineTests({ address, auth }: { address?: string; auth: boolean }): vo
     const previous = join(safe, 'previous');
     renameSync(recoveryFile, previous);
     renameSync(rotated, recoveryFile);
-    expect(await unconfigured()).toHaveLength(old.nodes.length);
-    await old.must(['snapshot', 'upload']);
-    expectExit(await old.coordinator(['backup', 'verify', ...keys]), 3, 'apply -f');
-    await old.must(['apply', '-f', old.topologyFile]);
     expect(await unconfigured()).toEqual([]);
+    await old.must(['snapshot', 'upload']);
+    await old.must(['backup', 'verify', ...keys]);
     expectExit(
       await old.coordinator(['backup', 'verify', '--recovery-file', previous]),
       7,

@@ -145,7 +145,7 @@ describe.runIf(needs('s3'))('two operators', () => {
     expectPrinted(await second('apply', '-f', path('second.yaml'), '--yes'), 0);
     expectPrinted(await first(...issue('refused')), 6, 'cannot decrypt', 'newer recovery file');
     const stolen = ['ca/etcd-root-ca-key.pem', 'backup-key.json'].map((file) => read('second', file));
-    expectPrinted(await first('backup', 'init', '--rotate', ...withKey('new')), 0, 'rotate-ca --stolen');
+    expectPrinted(await first('backup', 'init', '--rotate', ...withKey('new')), 3, 'rotate-ca --stolen');
     expectPrinted(await first('certs', 'rotate-ca', '--stolen', '--yes'), 0, 'discarded');
     expectPrinted(await first('backup', 'state'), 0);
     expectPrinted(await second('state', 'refresh'), 5);

@@ -11,11 +11,13 @@ import { rerunCommandWithFlag } from './suggested-commands.js';
  * - `harmless`: the result is at worst slower, larger or noisier. No data, access or availability is at stake.
  * - `existing`: the command found the condition, and does not make it worse.
  * - `unknown`: a query failed, or the product cannot find out. A refusal would be a dead end.
+ * - `retried`: a side task failed. Later commands retry it, and `status` reports it until then.
  * - `requested`: an option other than `--yes`, or a value that the operator wrote, asks for exactly this.
  * - `emergency`: the command ends an outage or a compromise, and has no safer way to do so.
  * - `unmet`: the command left part of its purpose undone. Only `withUnmet` gives this reason, so that the exit code is 3.
  */
-export type WarningReason = 'harmless' | 'existing' | 'unknown' | 'requested' | 'emergency' | 'unmet';
+export type WarningReason =
+  'harmless' | 'existing' | 'unknown' | 'retried' | 'requested' | 'emergency' | 'unmet';
 
 declare const classified: unique symbol;
 /** The printed form, including its label. */

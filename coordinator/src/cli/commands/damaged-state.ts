@@ -2,6 +2,7 @@
 
 import { FileError, fallBackTo, ignoreErrors } from '@etcd-agent/platform';
 import { nextStep } from '../../base/advice/next-step.js';
+import { warning } from '../../base/advice/warning.js';
 import { debugLog } from '../../base/debug-log.js';
 import { Failure } from '../../base/failure.js';
 import type { CommandView } from '../../base/view.js';
@@ -24,7 +25,7 @@ export async function withStateDamage(stateDir: string, view: CommandView): Prom
     ...(document && { document: { ...document, damagedStateFiles: damaged } }),
     exit: exit === 'ok' ? 'degraded' : exit,
     notes: [
-      ...damaged.map((file) => `warning: ${describeDamage(stateDir, file)}`),
+      ...damaged.map((file) => warning('existing', describeDamage(stateDir, file))),
       ...damageRemedy(stateDir, damaged).map(nextStep),
       ...notes,
     ],

@@ -6,6 +6,7 @@ import { exitNow } from '@etcd-agent/platform/exit';
 import type { Command } from 'commander';
 import { setConvergeFile } from '../../base/advice/apply-commands.js';
 import { rerunToResumeAdvice } from '../../base/advice/retry.js';
+import { warning } from '../../base/advice/warning.js';
 import { Cancellation } from '../../base/cancellation.js';
 import { endCommand, interruptCommand } from '../../base/command-end.js';
 import type { CommandContext } from '../../base/context.js';
@@ -151,7 +152,7 @@ async function createContext(
   process.once('exit', () => {
     removeTemporaryDirectories();
     for (const path of returnStateToOwners())
-      process.stderr.write(`warning: cannot give the new files in ${path} to its owner\n`);
+      process.stderr.write(`${warning('harmless', `cannot give the new files in ${path} to its owner`)}\n`);
   });
   let stateDir: string | undefined;
   return {

@@ -1,5 +1,7 @@
 /** Runs the queries that an older agent does not know, or whose failure the caller must weigh. */
+
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { warning } from '../../base/advice/warning.js';
 import { Failure } from '../../base/failure.js';
 import { showNotice } from '../../base/notices.js';
 import { system } from '../../base/system.js';
@@ -60,7 +62,7 @@ export function collectAnswers<T>(
   query: Query<T>,
 ): Promise<Answer<T>[]> {
   return answersTo(links, query, (node, failure) =>
-    showNotice(`warning: ${unreadText(subject, node, failure)}`),
+    showNotice(warning('unknown', unreadText(subject, node, failure))),
   );
 }
 

@@ -1,6 +1,7 @@
 /** Reads or streams events from all agents and merges them in chronological order. */
 
 import { affects, endOf } from '@etcd-agent/protocol';
+import { warning } from '../../base/advice/warning.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { collectAnswers } from '../agents/optional-query.js';
 import { queryAgents, withAgents } from '../agents/query-agents.js';
@@ -100,7 +101,7 @@ async function followOutages(
       ...query,
       sinceMs: emittedMs === 0 ? query.sinceMs : recentOutagesMs,
     });
-    for (const warning of warnings) if (!shownWarnings.includes(warning)) notify(`warning: ${warning}`);
+    for (const text of warnings) if (!shownWarnings.includes(text)) notify(warning('unknown', text));
     shownWarnings = warnings;
     const ended = outages.filter((outage) => endOf(outage) > emittedMs && endOf(outage) <= untilMs);
     emit(ended.map((outage) => outageEvent(outage, query.node)));

@@ -6,6 +6,7 @@
 import { relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { FileError } from '@etcd-agent/platform';
+import { warning } from '../../base/advice/warning.js';
 import { Failure } from '../../base/failure.js';
 import { auditFile } from '../../store/state/audit-files.js';
 import { type DamagedFile, DamagedStateFailure } from '../../store/state/damaged-file.js';
@@ -48,7 +49,9 @@ export async function readIntactStateFiles(state: StateDir): Promise<StateFiles>
 export function absentKeyWarnings(paths: readonly string[]): string[] {
   return optionalKeyFiles
     .filter((path) => !paths.includes(path))
-    .map((path) => `warning: ${path} is not included; keep another copy, because renewals need it`);
+    .map((path) =>
+      warning('existing', `${path} is not included; keep another copy, because renewals need it`),
+    );
 }
 
 async function readWithoutAuditLog(state: StateDir): Promise<StateFiles> {

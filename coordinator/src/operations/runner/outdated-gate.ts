@@ -1,6 +1,8 @@
 /** Keeps a state directory that lacks another directory's changes from making its own. */
+
 import { ignoreErrors } from '@etcd-agent/platform';
 import { nextStep, type OutputNote } from '../../base/advice/next-step.js';
+import { warning } from '../../base/advice/warning.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { findOutdatedState } from '../../cluster/state-copies/find-newer.js';
@@ -26,5 +28,5 @@ export async function refuseOutdatedState(context: CommandContext, dryRun: boole
 }
 
 export function outdatedStateNotes({ parts }: Failure): OutputNote[] {
-  return [`warning: ${parts.what}`, ...(parts.next === undefined ? [] : [nextStep(parts.next)])];
+  return [warning('existing', parts.what), ...(parts.next === undefined ? [] : [nextStep(parts.next)])];
 }

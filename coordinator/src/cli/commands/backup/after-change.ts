@@ -3,6 +3,7 @@
 import { fallBackTo } from '@etcd-agent/platform';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { warning } from '../../../base/advice/warning.js';
 import { isOutputClosed } from '../../../base/command-end.js';
 import type { CommandContext } from '../../../base/context.js';
 import { debugLog } from '../../../base/debug-log.js';
@@ -45,7 +46,8 @@ export async function backUpChangedState(
   const isUploadDue = (await stateBackupStatus(cluster).catch(collect))?.state === 'pending';
   const agents = await updateAgents(context, cluster, trigger, isUploadDue).catch(collect);
   if (agents !== 'outdated') await updateBucket(context, cluster).catch(collect);
-  for (const problem of problems) context.terminal.show(`warning: the state backup is pending: ${problem}`);
+  for (const problem of problems)
+    context.terminal.show(warning('retried', `the state backup is pending: ${problem}`));
   if (problems.size > 0)
     context.terminal.show(`later commands retry it; to retry now: ${coordinator()} backup state`);
 }
@@ -98,6 +100,6 @@ async function updateBucket({ terminal, cancellation }: CommandContext, cluster:
   }
   if (!status.recoveryFileOutdated) return;
   const { cause, next } = outdatedRecoveryFile(status);
-  terminal.show(`warning: ${cause}`);
+  terminal.show(warning('existing', cause));
   terminal.show(String(nextStep(next)));
 }

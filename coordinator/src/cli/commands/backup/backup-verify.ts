@@ -6,6 +6,7 @@ import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { debugLog } from '../../../base/debug-log.js';
 import { Failure } from '../../../base/failure.js';
@@ -56,7 +57,7 @@ export async function backupVerifyHandler(
     table: [...view.lines, ...lines].join('\n'),
     exit: problems.length === 0 ? 'ok' : 'degraded',
     notes: [
-      ...problems.map((problem) => `warning: ${problem}`),
+      ...problems.map((problem) => warning('existing', problem)),
       ...(hasBadCopy
         ? [
             `if this is the newest recovery file and the agents are reachable, update their copies: ${coordinator()} backup state`,

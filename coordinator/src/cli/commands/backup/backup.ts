@@ -7,7 +7,7 @@ import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { CommandView } from '../../../base/view.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { absentKeyWarnings } from '../../../cluster/state-check/check-state.js';
 import { agentCopyStatus } from '../../../cluster/state-copies/copy-status.js';
@@ -16,11 +16,18 @@ import { recoveryFileNotes } from '../../../operations/backup/bucket/recovery-fi
 import { uploadStateBackup } from '../../../operations/backup/bucket/upload-state.js';
 import { discardNewerCopies } from '../../../operations/backup/state/discard-copies.js';
 import { type BackupInitResult, initBackup } from '../../../operations/backup/state/init-backup.js';
+import { sendBackupKey } from '../../../operations/backup/state/send-backup-key.js';
 import { type AgentCopy, sendStateCopies } from '../../../operations/backup/state/send-copies.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
 import { stateFilePaths } from '../../../store/state/state-files.js';
 import type { CliOptions } from '../../definitions/index.js';
-import { copiesDocument, missedCopyNotes, newerCopyNotes } from './copy-notes.js';
+import {
+  copiesDocument,
+  describeMissedCopies,
+  missedCopyNotes,
+  newerCopyNotes,
+  retryCopiesNote,
+} from './copy-notes.js';
 
 const uploadMsMax = 120_000;
 
@@ -34,48 +41,64 @@ export async function backupInitHandler(
   const copies = await copyToAgents(context, cluster);
   const document = { kind: 'BackupInit', outcome, recoveryFile, recipient, copies: copiesDocument(copies) };
   const { name } = cluster.topology;
-  const copyNotes = [
-    ...missedCopyNotes(
-      copies,
-      outcome === 'rotated' ? 'keeps a copy that the previous recovery file opens' : undefined,
-    ),
-    ...(outcome === 'rotated'
-      ? unrotatedCopyNotes(copies, result.unmerged)
-      : newerCopyNotes(newerOf(copies))),
-  ];
+  const gaps =
+    outcome === 'rotated' ? rotationGaps(copies, result.unmerged) : creationGaps(copies, hasBucket);
   if (outcome === 'unchanged') {
     const table = [`${recoveryFile} is already the recovery file of ${name}.`, ...holderLines(copies)];
-    return { document, table: table.join('\n'), notes: copyNotes };
+    return withUnmet({ document, table: table.join('\n'), notes: gaps.notes }, gaps.unmet);
   }
+  const withoutKey = outcome === 'updated' ? [] : await sendBackupKey(cluster);
   const headline =
     outcome === 'updated'
       ? `The S3 destination was added to ${recoveryFile}. Replace your other copies of that file.`
       : `Recovery file of ${name} written to ${recoveryFile}.`;
+  const notes = [
+    ...recoveryFileNotes(recoveryFile, hasBucket),
+    ...(outcome === 'rotated' && hasBucket
+      ? ['Keep the previous recovery file: existing backups still need it.']
+      : []),
+    ...gaps.notes,
+    ...(await stepsAfterInit(result, file, withoutKey.length > 0)),
+  ];
+  const table = [headline, ...holderLines(copies)].join('\n');
+  return withUnmet({ document, table, notes }, [...gaps.unmet, ...withoutKey]);
+}
+
+interface CopyGaps {
+  readonly unmet: readonly string[];
+  readonly notes: readonly OutputNote[];
+}
+
+/** One copy is enough for a recovery. */
+function creationGaps(copies: readonly AgentCopy[], hasBucket: boolean): CopyGaps {
+  const isUnprotected = !hasBucket && copies.length > 0 && holderLines(copies).length === 0;
   return {
-    document,
-    table: [headline, ...holderLines(copies)].join('\n'),
-    notes: [
-      ...recoveryFileNotes(recoveryFile, hasBucket),
-      ...(outcome === 'rotated' && hasBucket
-        ? ['Keep the previous recovery file: existing backups still need it.']
-        : []),
-      ...copyNotes,
-      ...(await stepsAfterInit(result, file)),
-    ],
+    unmet: isUnprotected
+      ? ['no agent has a copy of the current state, so the file recovers nothing yet']
+      : [],
+    notes: [...missedCopyNotes(copies), ...newerCopyNotes(newerOf(copies))],
   };
 }
 
-/** The rotation cannot know whether the other directory is a colleague's or a thief's. */
-function unrotatedCopyNotes(copies: readonly AgentCopy[], unmerged: string | undefined): OutputNote[] {
+/** The rotation cannot know whether another directory is a colleague's or a thief's. */
+function rotationGaps(copies: readonly AgentCopy[], unmerged: string | undefined): CopyGaps {
+  const missed = describeMissedCopies(copies, 'keeps a copy that the previous recovery file opens');
+  const retry = missed.length === 0 ? [] : [retryCopiesNote()];
   const holders = newerOf(copies).map(({ holder }) => holder);
-  if (holders.length === 0 && unmerged === undefined) return [];
+  if (holders.length === 0 && unmerged === undefined) return { unmet: missed, notes: retry };
   const keep = unmerged === undefined ? 'state refresh' : `state import ${shellQuote(unmerged)}`;
-  return [
-    `warning: the copy on ${holders.join(', ') || 'S3'} has changes from another directory, so it does not have the new key yet`,
-    nextStep(`${coordinator()} ${keep}   # if a colleague made them`),
-    `if the state was stolen: ${coordinator()} certs rotate-ca --stolen   # also replaces that copy`,
-    `otherwise, to give them up: ${coordinator()} backup state --discard-newer`,
-  ];
+  return {
+    unmet: [
+      ...missed,
+      `the copy on ${holders.join(', ') || 'S3'} has changes from another directory, so it does not have the new key yet`,
+    ],
+    notes: [
+      ...retry,
+      nextStep(`${coordinator()} ${keep}   # if a colleague made them`),
+      `if the state was stolen: ${coordinator()} certs rotate-ca --stolen   # also replaces that copy`,
+      `otherwise, to give them up: ${coordinator()} backup state --discard-newer`,
+    ],
+  };
 }
 
 function newerOf(copies: readonly AgentCopy[]) {
@@ -83,17 +106,16 @@ function newerOf(copies: readonly AgentCopy[]) {
 }
 
 async function stepsAfterInit(
-  { cluster, outcome, hasBucket }: BackupInitResult,
+  { cluster, hasBucket }: BackupInitResult,
   file: string | undefined,
+  lacksKey: boolean,
 ): Promise<NextStep[]> {
   const purpose = '   # gives the agents the public key';
   if (file !== undefined)
     return hasBucket ? [nextStep(`${coordinator()} apply -f ${shellQuote(file)}${purpose}`)] : [];
   if ((await readClusterRecord(cluster.state))?.completedAt === undefined)
     return [nextStep(`${coordinator()} bootstrap   # once the agents are installed`)];
-  return hasBucket && outcome !== 'updated'
-    ? [nextStep(`${suggestedApplyCommand('cluster.yaml')}${purpose}`)]
-    : [];
+  return lacksKey ? [nextStep(`${suggestedApplyCommand('cluster.yaml')}${purpose}`)] : [];
 }
 
 export async function backupStateHandler(

@@ -9,6 +9,7 @@ import {
   rerunCommandWithFlag,
   rerunCommandWithoutDryRun,
 } from '../../../base/advice/suggested-commands.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
@@ -159,7 +160,7 @@ function viewOf(
     table: [headline, ...changes.map((change) => `  ${change}`), ...conflict].join('\n'),
     exit: silent.length > 0 ? 'unreachable' : newerCopies.length > 0 ? 'degraded' : 'ok',
     notes: [
-      ...unreachable.map((what) => `warning: ${what}`),
+      ...unreachable.map((what) => warning('unknown', what)),
       ...(newer && !result.hasCopy ? [notRefreshed] : []),
       ...notes,
       ...(previousFiles === undefined ? [] : [`the previous files are in ${previousFiles}`]),
@@ -184,7 +185,7 @@ function choiceNotes(
   const readable = newerCopies.filter(({ relation }) => relation !== 'unknown');
   if (conflict.length > 0 || readable.length > 0)
     return [
-      `warning: ${newerCopyAdvice(readable).what}`,
+      warning('existing', newerCopyAdvice(readable).what),
       'these changes cannot be merged; either choice keeps the certificates and revocations of both sides',
       nextStep(`${rerunCommandWithFlag('--discard-local')}   # takes the copy's configuration`),
       mayKeepLocal
@@ -195,12 +196,15 @@ function choiceNotes(
   const importCopy = `${coordinator()} state import ${shellQuote(join(stateDir, newerCopyFile))}`;
   if (!needsRecoveryFile)
     return [
-      "warning: this directory rotated the backup key while it lacked another directory's changes",
+      warning(
+        'existing',
+        "this directory rotated the backup key while it lacked another directory's changes",
+      ),
       nextStep(`${importCopy}   # if a colleague made them`),
       `otherwise, to give them up: ${keepLocal}`,
     ];
   return [
-    `warning: ${what}; ${cause}`,
+    warning('existing', `${what}; ${cause}`),
     nextStep(dryRun ? next : `${importCopy} --recovery-file FILE   # with the newer recovery file`),
     `if no colleague has a recovery file that opens it: ${keepLocal}`,
   ];
@@ -251,5 +255,7 @@ function nextSteps(
   ];
 }
 
-const notRefreshed =
-  'warning: CA keys, client certificates and the topology keys pki, dns, ips and etcd.install need a copy of the state, and no agent supplied one; if they have changed, import a newer export';
+const notRefreshed = warning(
+  'unknown',
+  'CA keys, client certificates and the topology keys pki, dns, ips and etcd.install need a copy of the state, and no agent supplied one; if they have changed, import a newer export',
+);

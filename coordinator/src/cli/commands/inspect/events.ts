@@ -5,6 +5,7 @@ import { isWaitRule, problemCatalog, problemIdOf } from '@etcd-agent/protocol';
 import { stringify } from 'yaml';
 import { withNextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { apiVersion, type CommandView, type OutputFormat } from '../../../base/view.js';
 import {
@@ -37,7 +38,7 @@ export async function eventsHandler(
     exit: exit === 'ok' && history.hasFailedQuery ? 'degraded' : exit,
     notes: [
       ...failedAgentNotes(answers.unreachable),
-      ...history.warnings.map((warning) => `warning: ${warning}`),
+      ...history.warnings.map((text) => warning('unknown', text)),
       ...(shown.length === 0 ? ['no events'] : []),
       ...answers.responded.flatMap(({ nodeAddress, value }) =>
         postponedHealingNotes(nodeAddress.name, value),

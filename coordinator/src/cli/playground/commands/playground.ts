@@ -4,6 +4,7 @@ import { nextStep, withNextStep } from '../../../base/advice/next-step.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator, setStateFlag } from '../../../base/advice/suggested-commands.js';
 import { coordinatorExecutable } from '../../../base/advice/user-shell.js';
+import { warning } from '../../../base/advice/warning.js';
 import { type CommandContext, silentContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { Progress } from '../../../base/progress.js';
@@ -53,7 +54,7 @@ export async function playgroundUpHandler(
   const etcd = await findTrustedEtcd(flags.etcd, before?.etcd);
   if (before !== undefined && etcd !== before.etcd && flags.etcd === undefined)
     context.terminal.show(
-      `warning: ${before.etcd} is gone, so ${etcd} is used; select another with --etcd PATH`,
+      warning('harmless', `${before.etcd} is gone, so ${etcd} is used; select another with --etcd PATH`),
     );
   if (before !== undefined && etcd !== before.etcd && (await runningAgents(before)).size > 0)
     context.terminal.show(

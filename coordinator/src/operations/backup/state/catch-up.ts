@@ -1,4 +1,5 @@
 /** Runs the commands that neither a colleague's nor a thief's state directory may hold up. */
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { StaleStateFailure } from '../../../cluster/specs/publish-specs.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
@@ -30,7 +31,7 @@ export async function runDespiteOtherDirectories<T>(
     for (const change of changes) context.terminal.show(`  ${change}`);
     if (request.copies === 'none')
       context.terminal.show(
-        'warning: a thief may have made these changes; afterward, apply your own topology file',
+        warning('emergency', 'a thief may have made these changes; afterward, apply your own topology file'),
       );
   }
 }

@@ -5,6 +5,7 @@
 
 import { newerCopyAdvice } from '../../../base/advice/state-copies.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -56,7 +57,10 @@ export async function discardNewerCopies(
   const unreadable = newer.filter(({ relation }) => relation === 'unknown');
   if (unreadable.length > 0)
     terminal.show(
-      `warning: ${newerCopyAdvice(unreadable).what}; if the key was rotated, this brings the previous key back, and the certificates in that copy cannot be revoked`,
+      warning(
+        'requested',
+        `${newerCopyAdvice(unreadable).what}; if the key was rotated, this brings the previous key back, and the certificates in that copy cannot be revoked`,
+      ),
     );
   const question = `Replace the copies on ${newer.map(({ holder }) => holder).join(', ')} with the configuration in ${state.path}?`;
   if (!yes && !(await promptForConfirmation({ question }, terminal))) throw declinedFailure();
@@ -75,7 +79,10 @@ export async function discardForeignCopies({ terminal }: CommandContext, cluster
   if (newer.length === 0) return;
   await overrule(state, newer);
   terminal.show(
-    `warning: another directory wrote the copy of the state on ${newer.map(({ holder }) => holder).join(', ')}; it is now in ${state.file(directory)}`,
+    warning(
+      'requested',
+      `another directory wrote the copy of the state on ${newer.map(({ holder }) => holder).join(', ')}; it is now in ${state.file(directory)}`,
+    ),
   );
 }
 
