@@ -27,6 +27,7 @@ import { preserveRetentionNotation } from '../../../store/topology/changes/edit.
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import { dnsNamesOf, nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import type { ParsedTopology } from '../../../store/topology/read.js';
+import { refuseDefaultedRetention } from '../../backup/snapshots/defaulted-retention.js';
 import { queryArchitectures, requireArchitecture } from '../../install-etcd/architecture.js';
 import { checkEtcdFile, storeEtcdFile, type VerifiedEtcdFile } from '../../install-etcd/etcd-file.js';
 import { fetchRelease } from '../../install-etcd/fetch-release.js';
@@ -117,6 +118,8 @@ export function applyChange(
     },
     plan(observed) {
       refuseInspectedTopology(observed.reading, observed.record, request.file);
+      if (observed.live !== undefined)
+        refuseDefaultedRetention(observed.cluster.topology, observed.reading, request.file);
       if (observed.live !== undefined) refuseTinyQuota(observed.cluster.topology.etcd, observed.target.etcd);
       return planApply(request, observed);
     },

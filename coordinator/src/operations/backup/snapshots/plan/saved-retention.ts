@@ -1,5 +1,4 @@
 /** Selects the snapshots on the coordinator's host that `snapshot prune` deletes. */
-import { dirname } from 'node:path';
 import { snapshotsToPrune } from '@etcd-agent/protocol';
 
 interface SavedSnapshot {
@@ -23,11 +22,13 @@ export function savedSnapshotsToPrune<T extends SavedSnapshot>(
   { keep = Number.POSITIVE_INFINITY, maxAgeMs = Number.POSITIVE_INFINITY }: RetentionLimits,
   nowMs: number,
 ): T[] {
-  return [...Map.groupBy(saved, ({ file }) => dirname(file)).values()].flatMap((snapshots) => {
-    const asVerified = snapshots.map(({ file, at }) => ({ file, at, verified: {} }));
-    const beyondLimits = snapshotsToPrune(asVerified, { keep, maxAgeMs }, nowMs).map(({ file }) => file);
-    return snapshotsToPrune(snapshots, { keep, maxAgeMs }, nowMs).filter(({ file }) =>
-      beyondLimits.includes(file),
-    );
-  });
+  return [...Map.groupBy(saved, ({ file }) => file.slice(0, file.lastIndexOf('/'))).values()].flatMap(
+    (snapshots) => {
+      const asVerified = snapshots.map(({ file, at }) => ({ file, at, verified: {} }));
+      const beyondLimits = snapshotsToPrune(asVerified, { keep, maxAgeMs }, nowMs).map(({ file }) => file);
+      return snapshotsToPrune(snapshots, { keep, maxAgeMs }, nowMs).filter(({ file }) =>
+        beyondLimits.includes(file),
+      );
+    },
+  );
 }
