@@ -209,6 +209,28 @@ describe(`with etcd ${version}`, () => {
     expect(eventsOutput).toMatch(/revision \d+, \d+ keys/);
   });
 
+  test('a lower snapshots.keep frees the disks of the nodes without waiting for a snapshot', {
+    tags: 'extended',
+  }, async () => {
+    const schedule = async (settings: string) => {
+      cluster.writeTopology(`${cluster.topologyText()}snapshots: { ${settings}, minFreeBytes: 0 }\n`);
+      return cluster.coordinator(['apply', '-f', cluster.topologyFile]);
+    };
+    const mostOnOneNode = async () => {
+      const { nodes } = (await json(['snapshot', 'list'])) as {
+        nodes: { snapshots: { verified: unknown }[] }[];
+      };
+      return Math.max(...nodes.map(({ snapshots }) => snapshots.filter(({ verified }) => verified).length));
+    };
+    expectExit(await schedule('every: 10s, keep: 30'), 0);
+    await waitFor('three snapshots on a node', async () => (await mostOnOneNode()) >= 3, 300_000, 5_000);
+    expectExit(await schedule('every: 24h'), 6, 'snapshots.keep: 30 -> 8');
+    expectExit(await schedule('every: 24h, keep: 1'), 0);
+    await waitFor('one snapshot on each node', async () => (await mostOnOneNode()) === 1, 120_000, 2_000);
+    cluster.writeTopology(cluster.topologyText());
+    await cluster.must(['apply', '-f', cluster.topologyFile]);
+  });
+
   test('save succeeds with a warning if the state is locked and cannot record the snapshot', async () => {
     const lock = await acquireLock(join(cluster.stateDir, 'lock'), 'another command');
     try {

@@ -229,3 +229,14 @@ test('a snapshot during which the directory changes is neither a failure nor a b
   expect(await world.poll()).toEqual(['old', 'new']);
   expect([world.uploads, (await world.schedule.view())?.last]).toEqual([[], null]);
 });
+
+test('a lower keep prunes at once, without a new snapshot', async () => {
+  const { node, own, poll } = await setUp();
+  own.healthy = false;
+  node.addSnapshot({ name: 'second.snapshot.db' });
+  const policy = node.spec.snapshots!;
+  node.changeSpec({ snapshots: { ...policy, keep: 2 } });
+  expect(await poll()).toEqual(['old', 'second']);
+  node.changeSpec({ snapshots: policy });
+  expect(await poll()).toEqual(['second']);
+});

@@ -96,6 +96,7 @@ export class SnapshotSchedule {
   private bases = 0;
   private supersededBytes = 0;
   private isArchiveDue = false;
+  private lastKeep: number | undefined;
   private interrupted: InterruptedTest | undefined;
   private activity = 'this agent has just started';
   private reportedWait = '';
@@ -191,6 +192,8 @@ export class SnapshotSchedule {
     const spec = await this.rounds.run(async () => {
       const current = await this.healer.spec();
       if (current !== undefined) await this.syncHistory(current);
+      if (current?.snapshots !== undefined && current.hold === undefined)
+        await this.applyKeep(current.snapshots);
       await this.budget.enforce(await this.refreshNewest(), 'idle');
       return current;
     });
@@ -215,6 +218,15 @@ export class SnapshotSchedule {
       await this.archive.afterSnapshot(spec, signal);
       this.isArchiveDue = signal.aborted;
     });
+  }
+
+  /** An operator lowers `keep` to free disk space, and this node's next snapshot may be a day away. */
+  private async applyKeep(policy: SnapshotPolicy): Promise<void> {
+    const isLowered = policy.keep < (this.lastKeep ?? 0);
+    this.lastKeep = policy.keep;
+    if (!isLowered) return;
+    await this.pruner.prune(await this.ownSnapshots(), policy, 'all');
+    this.isArchiveDue = true;
   }
 
   private routineOptions(): Pick<SnapshotTestOptions, 'priority' | 'signal'> {

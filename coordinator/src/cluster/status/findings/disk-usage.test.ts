@@ -1,4 +1,4 @@
-import { actionTexts } from '@etcd-agent/protocol';
+import { actionTexts, type DiskBudgetView } from '@etcd-agent/protocol';
 import { describe, expect, test } from 'vitest';
 import { snapshotsSchema } from '../../../store/topology/schema/snapshot-settings.js';
 import { type StagedNode, waitOf } from '../../../testing/status-facts.js';
@@ -7,9 +7,9 @@ import { diagnosisOf, everyNode, failed } from '../testing/staged.js';
 const MiB = 1024 ** 2;
 
 describe('a full disk', () => {
-  const problemOf = (node: StagedNode, walBytes: number) => {
+  const problemOf = (node: StagedNode, walBytes: number, kept: DiskBudgetView['kept'] = []) => {
     const usage = { databaseBytes: 20 * MiB, walBytes, hasWalDisk: false };
-    const report = { diskBudget: { shortRetention: null, kept: [], usage } };
+    const report = { diskBudget: { shortRetention: null, kept, usage } };
     return diagnosisOf({ n1: { ...node, report } }).problems[0]!;
   };
   const low = { waits: [waitOf('lowDiskSpace')] };
@@ -22,6 +22,14 @@ describe('a full disk', () => {
       expect(actionTexts(problem).join()).toContain('lower etcd.snapshotCount');
     },
   );
+
+  test('names the quarantines that only an operator deletes', () => {
+    const problem = problemOf(low, MiB, [
+      { path: '/d.quarantine-1', bytes: MiB, reason: 'operator' },
+      { path: '/d.quarantine-2', bytes: MiB, reason: 'latestRepair' },
+    ]);
+    expect(actionTexts(problem).at(-1)).toMatch(/on n1, delete \/d.quarantine-1$/);
+  });
 
   test('does not suggest that setting for the WAL files that etcd always keeps', () => {
     expect(actionTexts(problemOf(low, 366 * MiB)).join()).not.toContain('snapshotCount');

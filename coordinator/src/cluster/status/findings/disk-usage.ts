@@ -29,9 +29,17 @@ export function withDiskUsage(problem: ClusterProblem, budgets: readonly DiskBud
     taskAction([], 'lower etcd.snapshotCount in the topology, then run', suggestedApplyCommand()),
   );
   const canShrink = measured.some(({ walBytes }) => walBytes > retainedWalBytes);
+  const deleteQuarantines = measured.flatMap(({ node, kept }) => {
+    const paths = kept.filter(({ reason }) => reason === 'operator').map(({ path }) => path);
+    if (paths.length === 0) return [];
+    return conditional(
+      'if you need neither restore undo nor the writes in the quarantined data',
+      taskAction([node], `delete ${paths.join(', ')}`),
+    );
+  });
   return {
     ...problem,
     detail: [problem.detail, ...lines].filter(Boolean).join('\n'),
-    alternatives: [...problem.alternatives, ...(canShrink ? [shrinkWal] : [])],
+    alternatives: [...problem.alternatives, ...deleteQuarantines, ...(canShrink ? [shrinkWal] : [])],
   };
 }
