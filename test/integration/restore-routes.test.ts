@@ -236,6 +236,27 @@ describe.runIf(needs('s3'))('the routes that replace the data', () => {
       await route.check?.(stderr);
     });
 
+  test("a survivor's snapshot whose download was postponed outlasts a restore and its undo", {
+    tags: 'extended',
+  }, async () => {
+    const file = join(cluster.dir, 'before-recovery.db');
+    await cluster.must(['snapshot', 'save', file]);
+    const args = await routes.find(({ name }) => name === 'recover')!.arrange(0);
+    const options = { env, timeoutMs: 2 * waitMs };
+    const invitation = 'The cluster is serving again';
+    const recovered = await interruptAt(cluster, [...args, ...confirmed], invitation, 'SIGINT', options);
+    expectExit(recovered, 3, 'the snapshot of etcd0 was not downloaded');
+    for (const restore of [file, 'undo']) {
+      await run(['restore', restore, ...confirmed]);
+      expect((await cluster.coordinator(['status'])).stdout).toMatch(
+        /on etcd0; recover --resume has yet to download/,
+      );
+    }
+    const { stderr } = await run(['recover', '--resume']);
+    await routes.find(({ name }) => name === 'recover')!.check?.(stderr);
+    expect((await cluster.coordinator(['status'])).stdout).not.toContain('has yet to download');
+  });
+
   test('an interrupted rebuild says that the cluster is down, and its advice finishes it', {
     tags: 'extended',
   }, async () => {

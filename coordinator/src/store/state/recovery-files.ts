@@ -1,7 +1,10 @@
 /** A recovery's files in `survivors/`: the snapshots that it has yet to download, and the grade that it reports if resumed. */
 
+import { ignoreErrors } from '@etcd-agent/platform';
 import { nameSchema, storedSnapshotSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
+import { Failure } from '../../base/failure.js';
+import type { ClusterRecord } from './records.js';
 import type { StateDir } from './state-dir.js';
 
 export const survivorSnapshotSchema = z.union([
@@ -28,6 +31,34 @@ export function readPendingSurvivors(
   operation: string,
 ): Promise<SurvivorSnapshot[] | undefined> {
   return state.json(z.array(survivorSnapshotSchema), 'survivors', operation, pendingFile);
+}
+
+export type ClusterLineage = Pick<ClusterRecord, 'bootstrapId' | 'previous'>;
+
+/**
+ * Returns the pending downloads of every recovery that the cluster descends from. A damaged list must not block a
+ * restore, and `status` reports it.
+ */
+export async function listPendingSurvivors(
+  state: StateDir,
+  record: ClusterLineage,
+): Promise<{ readonly operation: string; readonly survivors: SurvivorSnapshot[] }[]> {
+  const lists = [];
+  for (const operation of new Set([record, ...record.previous].map(({ bootstrapId }) => bootstrapId))) {
+    const survivors = await readPendingSurvivors(state, operation).catch(ignoreErrors(Failure));
+    if (survivors !== undefined) lists.push({ operation, survivors });
+  }
+  return lists;
+}
+
+/** Returns the snapshots in `listPendingSurvivors`, which their hosts must keep. */
+export async function pendingSurvivorCopies(
+  state: StateDir,
+  record: ClusterLineage,
+): Promise<{ readonly node: string; readonly sha256: string }[]> {
+  return (await listPendingSurvivors(state, record))
+    .flatMap(({ survivors }) => survivors)
+    .flatMap((each) => ('snapshot' in each ? { node: each.node, sha256: each.snapshot.sha256 } : []));
 }
 
 export function clearPendingSurvivors(state: StateDir, operation: string): Promise<void> {

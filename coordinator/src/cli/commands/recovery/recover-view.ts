@@ -3,6 +3,8 @@
 import { damageOverrideAdvice } from '../../../base/advice/advice.js';
 import { restoreCopiesAdvice } from '../../../base/advice/salvage-copies.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { warning } from '../../../base/advice/warning.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
 import {
   formatReview,
   reviewDocument,
@@ -132,15 +134,23 @@ function salvageChoice(cluster: string, plan: SalvageRecoveryPlan, source: Recov
   ];
 }
 
-/** Lists the snapshots that a recovery saved, and the survivors that have none. */
-export function survivorSnapshotNotes(copies: readonly SurvivorCopy[]): string[] {
-  return copies.map((copy) => {
+/** Adds the snapshots that a recovery saved, and the survivors that have none. */
+export function withSurvivorSnapshots(view: CommandView, copies: readonly SurvivorCopy[]): CommandView {
+  const notes = copies.flatMap((copy) => {
+    if (copy.kind === 'postponed') return [];
     if (copy.kind === 'saved')
       return `saved a snapshot of ${copy.node} for use with ${coordinator()} restore FILE: ${copy.file}`;
-    if (copy.kind === 'skipped')
-      return `warning: no snapshot of ${copy.node} was saved (${copy.why}); its previous data is next to its data directory`;
-    return `warning: the snapshot of ${copy.node} was not downloaded (${copy.why}); its host keeps it for up to a day: ${coordinator()} recover --resume`;
+    return warning(
+      'emergency',
+      `no snapshot of ${copy.node} was saved (${copy.why}); its previous data is next to its data directory`,
+    );
   });
+  const postponed = copies.flatMap((copy) =>
+    copy.kind === 'postponed'
+      ? `the snapshot of ${copy.node} was not downloaded (${copy.why}); its host keeps it; to download it, run ${coordinator()} recover --resume`
+      : [],
+  );
+  return withUnmet({ ...view, notes: [...notes, ...(view.notes ?? [])] }, postponed);
 }
 
 export function recoveryReviewDocument(preview: RecoveryPreview): ReturnType<typeof reviewDocument> {

@@ -23,7 +23,7 @@ import { runRestore } from '../../../operations/runner/run-restore.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { readRecoveryGrade } from '../../../store/state/recovery-files.js';
 import type { CliOptions } from '../../definitions/index.js';
-import { recoveryPlanText, recoveryReviewDocument, survivorSnapshotNotes } from './recover-view.js';
+import { recoveryPlanText, recoveryReviewDocument, withSurvivorSnapshots } from './recover-view.js';
 import { recoveryDocument, recoveryRefusedView } from './recovery-refusal.js';
 import { resumeRestore } from './restore.js';
 import { restoredClusterView } from './restore-view.js';
@@ -70,9 +70,8 @@ export async function recoverHandler(
   }
   const { id } = outcome.result.operation;
   const grade = await readRecoveryGrade(cluster.state, id);
-  const { notes = [], ...view } = gradedResultView(restoredClusterView(cluster, outcome.result), grade);
-  const copies = await fetchSurvivorSnapshots(context, cluster, id);
-  return { ...view, notes: [...survivorSnapshotNotes(copies), ...notes] };
+  const view = gradedResultView(restoredClusterView(cluster, outcome.result), grade);
+  return withSurvivorSnapshots(view, await fetchSurvivorSnapshots(context, cluster, outcome.result.record));
 }
 
 /** Returns the problems of `status` whose step loses nothing. A failed diagnosis must not hide the refusal. */

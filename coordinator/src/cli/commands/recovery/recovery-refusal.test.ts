@@ -10,7 +10,7 @@ import {
   recoveryInputs,
   unreachableNode,
 } from '../../../operations/recovery/lost-quorum/testing/reports.js';
-import { recoveryPlanText, survivorSnapshotNotes } from './recover-view.js';
+import { recoveryPlanText, withSurvivorSnapshots } from './recover-view.js';
 import { recoveryRefusedView } from './recovery-refusal.js';
 
 afterEach(() => setCommandArgs([]));
@@ -51,14 +51,22 @@ it("the recover command's plan and result promise no snapshot of a surviving nod
     'skip etcd1 if the log cannot be applied',
   );
   expect(
-    survivorSnapshotNotes([
+    withSurvivorSnapshots({ document: undefined, table: '' }, [
       { node: 'etcd0', kind: 'saved', file: '/etcd0.db' },
       { node: 'etcd1', kind: 'skipped', why: 'its log is damaged' },
-    ]),
+    ]).notes,
   ).toEqual([
     expect.stringMatching(/^saved a snapshot of etcd0 for/),
     expect.stringMatching(/^warning: no snapshot of etcd1 was saved/),
   ]);
+});
+
+it("a recovery exits with code 3 until every survivor's snapshot is downloaded", () => {
+  const postponed = { node: 'etcd0', kind: 'postponed', why: 'interrupted' } as const;
+  expect(withSurvivorSnapshots({ document: undefined, table: '' }, [postponed])).toMatchObject({
+    exit: 'degraded',
+    notes: [expect.stringContaining('recover --resume')],
+  });
 });
 
 it('recover --from with an invalid node lists the surviving nodes in a shell comment, without pipe characters', () => {

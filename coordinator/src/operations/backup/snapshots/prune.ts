@@ -14,7 +14,7 @@ import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { withBusyRetry } from '../../../cluster/link/wait-while-busy.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { refuseDuringRestore } from '../../../cluster/record/unfinished-restore.js';
-import { readPendingSurvivors } from '../../../store/state/recovery-files.js';
+import { pendingSurvivorCopies } from '../../../store/state/recovery-files.js';
 import {
   type SavedSnapshotEntry,
   savedSnapshots,
@@ -59,8 +59,8 @@ export function pruneSnapshotsChange(
       const record = await readClusterRecord(state);
       // Refuse to prune while a restore is unfinished, because resuming the restore requires its snapshot.
       await refuseDuringRestore(state, record);
-      const survivors = (record && (await readPendingSurvivors(state, record.bootstrapId))) ?? [];
-      const pending = survivors.flatMap((each) => ('snapshot' in each ? [each.snapshot.sha256] : []));
+      const survivors = record === undefined ? [] : await pendingSurvivorCopies(state, record);
+      const pending = survivors.map(({ sha256 }) => sha256);
       const responses = await queryAgents(await scope.agents(cluster, nodeAddresses), async (link) => ({
         link,
         unsettled: await unsettledValues(link),

@@ -5,11 +5,13 @@ import { FakeCluster } from '../testing/fake-cluster.js';
 import { snapshotBytes } from '../testing/snapshot-bytes.js';
 import { fetchSurvivorSnapshots } from './fetch-survivors.js';
 
-it('keeps the list of pending snapshots until each is either saved or no longer available', async () => {
+it('keeps the list of pending snapshots across a restore, until each is either saved or no longer available', async () => {
   const { context, cluster, nodes } = await FakeCluster.create();
   const pending = nodes.map((node) => ({ node: node.nodeAddress.name, snapshot: node.store(snapshotBytes) }));
   await recordSurvivorSnapshots(cluster.state, 'id', pending);
-  const fetch = async () => (await fetchSurvivorSnapshots(context, cluster, 'id')).map(({ kind }) => kind);
+  const restored = { bootstrapId: 'later', previous: [{ bootstrapId: 'id', clusterId: '1' }] };
+  const fetch = async () =>
+    (await fetchSurvivorSnapshots(context, cluster, restored)).map(({ kind }) => kind);
   nodes[1].isAgentUp = false;
   nodes[2].snapshots.clear();
   expect(await fetch()).toEqual(['saved', 'postponed', 'skipped']);

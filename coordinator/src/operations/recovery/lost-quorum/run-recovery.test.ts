@@ -1,6 +1,7 @@
-import { restoreReserveBytes } from '@etcd-agent/protocol';
+import { type KeptCopy, restoreReserveBytes } from '@etcd-agent/protocol';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { readPendingSurvivors, readRecoveryGrade } from '../../../store/state/recovery-files.js';
+import { install, rollBack } from '../from-snapshot/testing/restores.js';
 import { type FakeCluster, interruption, onEveryNode } from '../testing/fake-cluster.js';
 import type { FakeNode } from '../testing/fake-node.js';
 import { originalClusterId } from '../testing/test-state.js';
@@ -59,13 +60,28 @@ it.each([
 
 it("has the hosts keep the restored snapshot and the survivor's before the operation is recorded", async () => {
   const kept: unknown[] = [];
-  fake.nodes[0].handlers['work.keep'] = async ({ copies }: { copies: readonly { reason: string }[] }) => {
-    kept.push((await fake.record()).underWay, ...copies.map(({ reason }) => reason));
+  fake.nodes[0].handlers['work.keep'] = async ({ copies }: { copies: readonly KeptCopy[] }) => {
+    kept.push([(await fake.record()).underWay?.kind, ...copies.map(({ reason }) => reason)]);
     return {};
   };
   const { record } = await fake.run(recovery(fake));
-  expect(kept).toEqual([undefined, 'operation', 'survivor']);
+  expect(kept).toEqual([
+    [undefined, 'operation', 'operation'],
+    ['restore', 'survivor', 'operation'],
+  ]);
   expect(await fake.record()).toEqual(record);
+});
+
+it("has the host keep a survivor's snapshot under each cluster that a later restore and its undo create", async () => {
+  const { operation } = await fake.run(recovery(fake));
+  const keptFor: string[] = [];
+  fake.nodes[0].handlers['work.keep'] = async (list: { operation: string; copies: readonly KeptCopy[] }) => {
+    keptFor.push(list.copies.some(({ reason }) => reason === 'survivor') ? list.operation : 'released');
+    return {};
+  };
+  const restored = (await install(fake)).record.bootstrapId;
+  await rollBack(fake);
+  expect(keptFor).toEqual([operation.id, restored, restored, operation.id]);
 });
 
 describe('a salvage', () => {

@@ -19,6 +19,7 @@ import {
 import type { NodeLink } from '../../../../cluster/link/dial-node.js';
 import type { Cluster } from '../../../../cluster/record/open-cluster.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
+import { pendingSurvivorCopies } from '../../../../store/state/recovery-files.js';
 import { findChangedConfigs } from '../../locks/kept-configs.js';
 import type { OpenSnapshot } from './open-snapshot.js';
 import type { InstallRequest } from './record.js';
@@ -88,20 +89,17 @@ export async function installData(
     request.reviewed.data.kind === 'quarantines'
       ? 'revert to the previous cluster configuration'
       : 'record the new cluster configuration';
-  const { reviewed, nodes } = request;
+  const { reviewed, nodes, before } = request;
   const links = connections.links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
   const record = await audited.step(title, async () => {
+    const earlier = await pendingSurvivorCopies(cluster.state, before);
     // Once the record exists, a resume needs these copies, even if this command is killed before it pauses the agents.
-    await keepCopies(links, audited.id, (node) => [
-      ...('copy' in reviewed.data
-        ? [{ sha256: reviewed.data.copy.sha256, reason: 'operation' as const }]
-        : []),
-      ...survivors.flatMap((each) =>
-        each.node === node ? [{ sha256: each.sha256, reason: 'survivor' as const }] : [],
-      ),
-    ]);
+    await keepCopies(links, before.bootstrapId, {
+      operation: [...('copy' in reviewed.data ? [{ sha256: reviewed.data.copy.sha256 }] : []), ...survivors],
+      survivor: earlier,
+    });
     return recordOperationStart(cluster, audited.id, request, connections).catch(async (error: unknown) => {
-      await keepCopies(links, audited.id, () => []);
+      await keepCopies(links, before.bootstrapId, { operation: [], survivor: earlier });
       throw error;
     });
   });
@@ -117,6 +115,7 @@ export async function runClusterOperation(
   context.cancellation.outage = run;
   try {
     run.requireEnoughNodes();
+    await keepSurvivors(context, record);
     await run.pauseAgents();
     if (run.operation.kind === 'undo') {
       await run.putDataBack(run.operation.of);
@@ -138,6 +137,17 @@ export async function runClusterOperation(
   } catch (error) {
     throw await run.explain(error);
   }
+}
+
+/** The survivors' snapshots of this and any earlier recovery would otherwise lapse with the previous cluster's spec. */
+async function keepSurvivors(
+  { cluster, connections }: ClusterOperationContext,
+  record: ClusterRecord,
+): Promise<void> {
+  const survivor = await pendingSurvivorCopies(cluster.state, record);
+  if (survivor.length === 0) return;
+  const operation = record.underWay?.kind === 'restore' ? [record.underWay.snapshot] : [];
+  await keepCopies(connections.links, record.bootstrapId, { operation, survivor });
 }
 
 async function distributeAndTest(

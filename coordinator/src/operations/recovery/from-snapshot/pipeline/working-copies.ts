@@ -22,13 +22,28 @@ export async function forecastDiskSpace(
   );
 }
 
-/** A failure only warns, because the spec also protects the snapshot once the agent has it. */
+interface HostedCopy {
+  /** Undefined if every node has the copy. */
+  readonly node?: string;
+  readonly sha256: string;
+}
+
+/**
+ * Replaces each host's list of kept copies. A failure only warns, because the spec also protects the snapshot once the
+ * agent has it.
+ *
+ * @param copies those for `operation` stay until the next spec, and each `survivor` while the spec has `incarnationId`
+ */
 export async function keepCopies(
   links: readonly NodeLink[],
-  operation: string,
-  copiesOn: (node: string) => KeptCopy[],
+  incarnationId: string,
+  copies: Readonly<Record<KeptCopy['reason'], readonly HostedCopy[]>>,
 ): Promise<void> {
+  const copiesOn = (name: string): KeptCopy[] =>
+    (['survivor', 'operation'] as const).flatMap((reason) =>
+      copies[reason].filter(({ node = name }) => node === name).map(({ sha256 }) => ({ sha256, reason })),
+    );
   await collectAnswers(links, 'the list of kept copies', ({ call, nodeAddress }) =>
-    call('work.keep', { operation, copies: copiesOn(nodeAddress.name) }),
+    call('work.keep', { operation: incarnationId, copies: copiesOn(nodeAddress.name) }),
   );
 }
