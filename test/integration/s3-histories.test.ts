@@ -100,9 +100,9 @@ describe.runIf(needs('s3'))('histories in a bucket', () => {
       }
     });
 
-    test('s3:latest restores the newest history, and --until end returns the writes made after its last snapshot', async () => {
-      const plan = documentOf(await withKey('restore', 's3:latest', '--dry-run', '-o', 'json'));
-      expect(plan.file).toBe(`s3:${(await snapshots())[0]!.name}`);
+    test('s3:latest selects the newest history, and --until end returns the writes made after its last snapshot', async () => {
+      const newest = `restore s3:${(await snapshots())[0]!.name}`;
+      expectExit(await withKey('restore', 's3:latest', '--dry-run'), 6, 's3:latest omits', newest);
       expectExit(await withKey('restore', 's3:latest', '--until', 'end', ...confirmed), 0, 'state predates');
       expect(await storedValue()).toBe('newest');
     });

@@ -135,6 +135,17 @@ describe.runIf(needs('s3')).each(['s3:latest', 'latest'])('the advice of a resto
     expect(await valuesWithPrefix(cluster, '/key')).toEqual(['omitted']);
   });
 
+  test(`after the loss of all data, restore ${source} is refused, and both of its commands work`, async () => {
+    await waitForRecoveryWindows(cluster, await world.putAndUpload('only in the archive'));
+    await wipeDataDir(cluster.node('etcd0'), 'killed');
+    const refused = await restore(source, ...confirmed);
+    expectExit(refused, 6, /latest omits \d+ archived revision/, 'nothing was changed');
+    const byName = /or: (.*?) +# restores only the snapshot/.exec(refused.stderr)![1];
+    expectExit(await runSuggestedCommand({ ...refused, stderr: `next: ${byName}` }, '--dry-run'), 0);
+    expectExit(await runSuggestedCommand(refused, ...confirmed), 0);
+    expect(await valuesWithPrefix(cluster, '/key')).toEqual(['only in the archive']);
+  });
+
   test("if the uploader's clock is behind, the plan says that a time may resolve late, and names a safe revision", async ({
     skip,
   }) => {

@@ -63,7 +63,7 @@ import { unfinishedMigration } from '../../../store/state/migration-record.js';
 import { readRecoveryGrade } from '../../../store/state/recovery-files.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import type { CliOptions } from '../../definitions/index.js';
-import { survivorSnapshotNotes } from './recover-view.js';
+import { withSurvivorSnapshots } from './recover-view.js';
 import { withQuotaCheck } from './restore-quota.js';
 import { nothingToResumeView, restoredClusterView, restorePlanText, undoPlanText } from './restore-view.js';
 import { gradedResultView } from './salvage-view.js';
@@ -172,13 +172,23 @@ async function restoreFrom(
   cluster: Cluster,
   snapshot: OpenSnapshot,
   flags: CliOptions<'restore'> & Pick<OriginalRestoreOptions, 'alias' | 'pinnedAlias'>,
-  { until, omitted, lines = [] }: Partial<WritesAfterSnapshot> & { readonly until?: ResolvedPointInTime },
+  {
+    until,
+    omitted,
+    omission,
+    lines = [],
+  }: Partial<WritesAfterSnapshot> & { readonly until?: ResolvedPointInTime },
 ): Promise<CommandView> {
   if (!flags.skipHashCheck) refuseDamagedDatabase(snapshot, rerunCommandWithFlag('--skip-hash-check'));
   const { sha256, bytes } = snapshot.copy;
   const preview = (plan: RestorePlan, observed: RestoreObservation) =>
     restorePlanText(snapshot, { ...plan, losses: [...plan.losses, ...lines] }, observed, until);
-  const change = new RestoreChange(context, { ...flags, snapshot, consent: { clusterIds: flags.moveAside } });
+  const change = new RestoreChange(context, {
+    ...flags,
+    snapshot,
+    omission,
+    consent: { clusterIds: flags.moveAside },
+  });
   const outcome = await runChange(context, change, { ...flags, preview });
   const { plan, observed, notes } = outcome;
   if (outcome.kind === 'done') {
@@ -223,7 +233,7 @@ export async function resumeRestore(
   if (outcome.kind !== 'done') throw declinedFailure();
   const { observed, result } = outcome;
   const { cluster } = observed;
-  const copies = await fetchSurvivorSnapshots(context, cluster, result.record.bootstrapId);
+  const copies = await fetchSurvivorSnapshots(context, cluster, result.record);
   const view =
     'operation' in result
       ? gradedResultView(
@@ -231,10 +241,10 @@ export async function resumeRestore(
           await readRecoveryGrade(cluster.state, result.operation.id),
         )
       : nothingToResumeView(result, copies.length === 0 ? begin : undefined);
-  const notes = [...survivorSnapshotNotes(copies), ...(view.notes ?? [])];
+  const notes = [...(view.notes ?? [])];
   if ((await unfinishedMigration(cluster.state, result.record)) !== undefined)
     notes.push(nextStep('run the same migrate command again to compare the keys with the source'));
-  return { ...view, notes };
+  return withSurvivorSnapshots({ ...view, notes }, copies);
 }
 
 export function operationResultView(cluster: Cluster, result: ClusterOperationResult): CommandView {

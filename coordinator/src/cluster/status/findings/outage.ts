@@ -94,7 +94,7 @@ function ifLost(nodes: readonly NodeState[]): string {
 
 /** A member can be replaced only if there are three voters. A running etcd still has the data that was deleted under it. */
 function smallClusterRepair(
-  { nodes, quorum: { voters } }: ClusterSummary,
+  { facts, nodes, quorum: { voters } }: ClusterSummary,
   faults: readonly MemberFinding[],
 ): Action | undefined {
   if (voters >= 3 || nodes.some(({ isVoter }) => !isVoter) || faults.some(({ id }) => id === 'memberJoining'))
@@ -104,6 +104,11 @@ function smallClusterRepair(
     ({ name, serves }) =>
       serves && faults.every(({ id, member }) => member.node !== name || servesItsData(id)),
   );
+  if (source === undefined && facts.cluster.topology.snapshots?.continuous)
+    return coordinatorAction(
+      'restore --until end',
+      'discards any writes that are not archived, and asks first',
+    );
   if (source === undefined)
     return coordinatorAction('restore latest', 'discards the writes since that snapshot, and asks first');
   return coordinatorAction(

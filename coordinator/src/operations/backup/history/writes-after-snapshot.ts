@@ -19,8 +19,16 @@ interface RestoredSnapshot {
   readonly listing: BucketSnapshots | undefined;
 }
 
+export interface Omission {
+  /** Continues a sentence about the restore. */
+  readonly what: string;
+  /** The command that includes the writes. */
+  readonly command: string;
+}
+
 export interface WritesAfterSnapshot {
   readonly omitted?: OmittedWrites;
+  readonly omission?: Omission;
   readonly lines: readonly string[];
 }
 
@@ -31,28 +39,40 @@ export async function findWritesAfterSnapshot(
   cluster: Cluster,
   snapshot: RestoredSnapshot,
 ): Promise<WritesAfterSnapshot> {
-  const { argument, sha256, revision, listing } = snapshot;
+  const { listing, sha256 } = snapshot;
+  const onHosts = () => countWrites(cluster, snapshot, 'on a reachable host', rangesOnHosts(cluster, sha256));
+  if (listing === undefined) return onHosts();
+  const ranges = rangesInBucket(cluster, listing, snapshot.argument);
+  const inBucket = await countWrites(cluster, snapshot, 'in the bucket', ranges);
+  if (inBucket.omitted !== undefined || !cluster.topology.snapshots?.continuous) return inBucket;
+  // The hosts may have archived writes that they never uploaded.
+  const hosted = await onHosts();
+  return hosted.omitted === undefined ? inBucket : hosted;
+}
+
+async function countWrites(
+  cluster: Cluster,
+  { argument, revision }: RestoredSnapshot,
+  where: string,
+  query: Promise<ArchiveRange[]>,
+): Promise<WritesAfterSnapshot> {
   let ranges: ArchiveRange[];
   try {
-    ranges = await (listing ? rangesInBucket(cluster, listing, argument) : rangesOnHosts(cluster, sha256));
+    ranges = await query;
   } catch (error) {
     if (!(error instanceof Failure) || error.parts.exit === 'interrupted') throw error;
     return uncounted(cluster, error.parts.what);
   }
-  if (ranges.length === 0)
-    return uncounted(
-      cluster,
-      `no readable log ${listing ? 'in the bucket' : 'on a reachable host'} continues it`,
-    );
+  if (ranges.length === 0) return uncounted(cluster, `no readable log ${where} continues it`);
   const omitted = omittedWrites(revision, ranges);
   if (omitted === undefined) return { lines: [] };
   const { revisions, at, until } = omitted;
+  const what = `omits ${revisions} archived revision${revisions === 1 ? '' : 's'}, up to ${localTimeText(at)}`;
+  const command = rerunCommandWithArgument(argument, omitted.snapshot, '--until', until);
   return {
     omitted,
-    lines: [
-      `this restore omits ${revisions} archived revision${revisions === 1 ? '' : 's'}, up to ${localTimeText(at)}`,
-      `to include them: ${rerunCommandWithArgument(argument, omitted.snapshot, '--until', until)}`,
-    ],
+    omission: { what, command },
+    lines: [`this restore ${what}`, `to include them: ${command}`],
   };
 }
 

@@ -34,6 +34,31 @@ it("asks for the cluster's name, and warns about a snapshot from another history
   expect(fake.running).toEqual(originalData);
 });
 
+describe('a snapshot that the archive continues', () => {
+  const omission = { what: 'omits 3 archived revisions', command: 'restore --until end' };
+
+  it.each([
+    ['every member was wiped', { data: undefined, isRunning: false }],
+    ['no member starts on its data', { isRunning: false }],
+  ])('is restored only by name if %s', async (_, loss) => {
+    for (const node of fake.nodes) Object.assign(node, loss);
+    await expect(fake.plan(await restore({ alias: 'latest', omission }))).rejects.toMatchObject({
+      parts: { exit: 'refused', next: expect.stringMatching(/--until end .*\nor: .*only the snapshot/) },
+    });
+    expect(fake.nodes[1].snapshotContents).toEqual([]);
+    await fake.run(await restore({ omission }));
+    expect(fake.running).toEqual(onEveryNode('backup'));
+  });
+
+  it('is accepted as latest only while a member runs on its data', async () => {
+    for (const node of fake.nodes.slice(1)) Object.assign(node, { data: undefined, isRunning: false });
+    const change = await restore({ alias: 'latest', omission });
+    await fake.plan(change);
+    fake.nodes[0].isRunning = false;
+    await expect(fake.plan(change)).rejects.toThrow('latest omits 3 archived revisions');
+  });
+});
+
 it('accounts for writes and deleted copies during the prompt', async () => {
   const change = await restore();
   await fake.plan(change);

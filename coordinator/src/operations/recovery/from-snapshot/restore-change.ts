@@ -16,6 +16,7 @@ import { resumeRestoreCommand } from '../../../cluster/record/unfinished-restore
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { readLogin } from '../../../store/ca/etcd-login-file.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
+import type { Omission } from '../../backup/history/writes-after-snapshot.js';
 import { isSnapshotTooNewFor, refuseNewerSnapshot } from '../../backup/snapshots/snapshot-file.js';
 import { rehearseTopology } from '../../rehearsal/rehearse.js';
 import type { AuditedSteps, Change, ChangeOutline, ResourceScope } from '../../runner/change.js';
@@ -31,6 +32,7 @@ import { forecastDiskSpace } from './pipeline/working-copies.js';
 import { authWarnings, requireLoginUser } from './plan/authentication.js';
 import type { RestoreEtcdChoice } from './plan/choose-etcd.js';
 import type { SpaceOutlook } from './plan/disk-space.js';
+import { refuseOutdatedLatest } from './plan/outdated-latest.js';
 import type { RestoreFacts, RestorePlan } from './plan/plan-restore.js';
 import { requireRestorable } from './plan/plan-restore.js';
 import type { OriginalRestoreOptions } from './plan/rerun.js';
@@ -41,6 +43,7 @@ import { observeSnapshotOrigin } from './snapshot-origin.js';
 
 export interface RestoreRequest extends Pick<OriginalRestoreOptions, 'alias' | 'pinnedAlias'> {
   readonly snapshot: OpenSnapshot;
+  readonly omission?: Omission | undefined;
   readonly without: readonly string[];
   readonly bumpRevision: number | undefined;
   readonly skipHashCheck: boolean;
@@ -108,7 +111,9 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
       };
     };
     if (this.tested === undefined || !(await isStillCurrent(cluster, this.tested, links))) {
-      requireRestorable(await progress.phase('Inspect the nodes', observeFacts), refused);
+      const inspected = await progress.phase('Inspect the nodes', observeFacts);
+      requireRestorable(inspected, refused);
+      refuseOutdatedLatest(this.request, inspected.nodes);
       const prepared = await prepareSnapshot(
         { cluster, progress, links, binary: etcd.change?.program },
         snapshot,
@@ -137,6 +142,7 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
 
   plan({ facts, tested, auth, etcd }: RestoreObservation): RestorePlan {
     const plan = requireRestorable(facts, refused);
+    refuseOutdatedLatest(this.request, facts.nodes);
     const { name, defect } = this.request.snapshot;
     return {
       ...plan,
