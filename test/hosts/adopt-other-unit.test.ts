@@ -6,13 +6,14 @@ import { pollUntilMatches } from './lab/commands.js';
 import type { LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
-import { pasteOnCoordinatorHost } from './lab/operator-shell.js';
 import { runDir } from './lab/paths.js';
 import { adoptOptions, inspectAndInit, installAgents, withoutAgent } from './layouts/agents.js';
 import { hostConfigFootprint } from './layouts/footprint.js';
 import { kubesprayLayout } from './layouts/kubespray.js';
 import { endpointsHealthy, type UnmanagedCluster } from './layouts/layout.js';
 import { WriterProcess } from './layouts/writer.js';
+
+const forcingDropIn = '/etc/systemd/system/etcd3.service.d/rescue.conf';
 
 await hostSuite(withoutAgent, adoptOtherUnit);
 
@@ -22,7 +23,6 @@ function adoptOtherUnit(lab: Lab): void {
   let cluster: UnmanagedCluster;
   let writer: WriterProcess;
   let original: string[];
-  let finishMessage: string;
   afterAll(() => writer?.close());
 
   async function coordinator(code: number, ...args: string[]) {
@@ -48,6 +48,23 @@ function adoptOtherUnit(lab: Lab): void {
     await inspectAndInit(lab, cluster.admin);
     await installAgents(lab);
     writer = new WriterProcess(cluster.application);
+  });
+
+  test('a host that is not adopted may not go down until its etcd has stopped', async () => {
+    const drain = (user = 'root') => second.run('runuser', '-u', user, '--', 'etcd-agent', 'drain');
+    expect(await drain()).toMatchObject({ code: 6, stderr: expect.stringContaining('does not manage it') });
+    expect((await drain('nobody')).stderr).toContain('sudo etcd-agent drain');
+    await second.must('systemctl', 'stop', 'etcd3');
+    expect(await drain()).toMatchObject({ code: 0, stdout: expect.stringContaining('no etcd member') });
+    await second.must('systemctl', 'start', 'etcd3');
+    await endpointsHealthy(lab, cluster.admin);
+  });
+
+  test('adoption is refused if a drop-in that systemd has not loaded yet enables force-new-cluster', async () => {
+    await second.must('mkdir', '/etc/systemd/system/etcd3.service.d');
+    second.write(forcingDropIn, '[Service]\nEnvironment=ETCD_FORCE_NEW_CLUSTER=true\n');
+    expect((await adopt(6, 'take', 'etcd1')).stderr).toContain('force-new-cluster');
+    await units(second, 'rm -r etcd3.service.d');
   });
 
   test('adoption is refused if another running service requires the old etcd unit and would stop with it', async () => {
@@ -103,15 +120,19 @@ function adoptOtherUnit(lab: Lab): void {
     expect((await adopt(6, 'undo', 'etcd3')).stderr).toContain('remove BindsTo=etcd.service');
     await lab.onAll((host) => host.must('systemctl', 'stop', 'lab-bound'));
     await adopt(0, 'undo', 'etcd3');
+    await second.must('sh', '-c', 'echo ETCD_FORCE_NEW_CLUSTER=true >>/etc/etcd.env');
+    expect((await adopt(6, 'undo')).stderr).toContain('remove force-new-cluster from /etc/etcd.env');
+    await second.must('sed', '-i', '$d', '/etc/etcd.env');
     rmSync(lab.stateDir, { recursive: true });
     await coordinator(0, 'state', 'import', 'state.sealed', ...passphrase);
     await adopt(0, 'undo');
     expect(await files()).toEqual(original);
+    expect((await second.run('etcd-agent', 'drain')).code).toBe(6);
     await adopt(0, 'take');
   });
 
   test('after the adoption is finished, the old unit is masked', async () => {
-    finishMessage = (await coordinator(0, 'adopt', 'finish', '--yes')).stderr;
+    await coordinator(0, 'adopt', 'finish', '--yes');
     for (const verb of ['enable', 'restart'])
       expect((await first.run('systemctl', verb, 'etcd3')).stderr).toContain('masked');
     expect(await first.must('ps', '-C', 'etcd', '-o', 'user=')).toBe('etcd');
@@ -126,12 +147,10 @@ function adoptOtherUnit(lab: Lab): void {
     await writer.verify();
   });
 
-  test('the last line of the adoption schedules snapshots when it is pasted', async () => {
-    const command = finishMessage.trimEnd().split('\n').at(-1)!;
-    const { code, stderr } = await pasteOnCoordinatorHost(lab, `${command} --yes`);
-    expect(code, `${command}\n${stderr}`).toBe(0);
-    expect(readFileSync(join(runDir, 'cluster.adopted.yaml'), 'utf8')).toContain('snapshots:');
+  test('without any edit of the topology, the adopted cluster takes snapshots and archives its writes', async () => {
     const listed = async () => (await lab.coordinator(['snapshot', 'list', '-o', 'json'])).stdout;
     await pollUntilMatches(/\.snapshot\.db/, listed);
+    const archived = () => second.must('find', '/var/lib/etcd-agent/snapshots', '-type', 'f');
+    await pollUntilMatches(/-rev\d+-\d+\.log/, archived);
   });
 }

@@ -42,6 +42,10 @@ function adoptDebian(lab: Lab): void {
     await database.must('sh', '-ec', script, patroniFile);
   }
 
+  async function patronictl(command: 'pause' | 'resume'): Promise<void> {
+    await database.must('patronictl', '-c', patroniFile, command, '--wait');
+  }
+
   afterEach(async ({ task }) => {
     if (leadership === undefined || task.result?.state !== 'pass') return;
     await waitForLockRenewal(database);
@@ -57,8 +61,17 @@ function adoptDebian(lab: Lab): void {
   });
 
   scenario.installsAgents(adoption, { plaintextPeer: 3, openAccess: 6 });
+
+  test('the adoption of an etcd that aborts requests is refused until Patroni is paused', async () => {
+    const { stderr } = await adoption.expect(6, ...adoption.adopt('take', '--yes'));
+    expect(stderr).toMatch(/patronictl .*pause --wait.*--disconnect-clients/s);
+    await scenario.expectNotTakenOver(adoption);
+    await patronictl('pause');
+  });
+
   scenario.adoptsAndRevertsOneNode(adoption, second);
   scenario.adoptsAllAndFinishes(adoption);
+  test('Patroni resumes after the adoption', () => patronictl('resume'));
   scenario.repairsWipedMember(adoption, third);
 
   test('peer traffic of the adopted plaintext cluster switches to TLS, and the members keep their identities', async () => {

@@ -2,6 +2,7 @@
 import { defineParentCommand, defineSubcommand } from './define.js';
 import { flagOption, positionalArgument, stringOption } from './parameters.js';
 import {
+  disconnectClientsFlag,
   dryRunFlag,
   foreignClusterOptions,
   snapshotPathOption,
@@ -38,6 +39,7 @@ export const adoptCommands = {
         '--allow-downtime',
         'accept an outage in a cluster of fewer than three members',
       ),
+      disconnectClients: disconnectClientsFlag,
       dryRun: dryRunFlag('check the hosts, test the settings and print the plan without changing etcd'),
       yes: yesFlag,
     },
@@ -55,6 +57,7 @@ verified snapshot is saved first. To resume after an interruption, run the same 
       node: positionalArgument('[node]', 'restore only this node'),
       ...foreignClusterOptions,
       allowDowntime: flagOption('--allow-downtime', 'restart members even if that interrupts the cluster'),
+      disconnectClients: disconnectClientsFlag,
       dryRun: dryRunFlag('print the plan without changing anything'),
       yes: yesFlag,
     },

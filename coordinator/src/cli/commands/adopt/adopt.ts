@@ -27,11 +27,19 @@ export async function adoptTakeHandler(
   context: CommandContext,
   options: CliOptions<'adopt take'>,
 ): Promise<CommandView> {
-  const { node, write: file, dryRun, yes, allowDowntime } = options;
+  const { node, write: file, dryRun, yes, allowDowntime, disconnectClients } = options;
   const cluster = await openCluster(context.stateDir);
   await checkTopologyFile(file, cluster);
   const change = takeoverChange(context, {
-    ...{ node, dryRun, yes, allowDowntime, topologyFile: file, snapshotFile: options.snapshot },
+    ...{
+      node,
+      dryRun,
+      yes,
+      allowDowntime,
+      disconnectClients,
+      topologyFile: file,
+      snapshotFile: options.snapshot,
+    },
     drop: options.drop?.match(/[^,\s]+/g) ?? [],
     connection: await connectionTo(cluster, options),
   });

@@ -9,7 +9,7 @@ import { agentFeatureLevels } from '../../../cluster/agents/query-agents.js';
 import { connectToNodes, runOnAllAgents } from '../../../cluster/link/connect.js';
 import { SlowAgentFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
-import { findConflictsOfChange, type PatroniConflict } from '../../../cluster/patroni/plan/conflicts.js';
+import { findConflictsOfChange } from '../../../cluster/patroni/plan/conflicts.js';
 import {
   type Cluster,
   clusterLinkCredentials,
@@ -46,7 +46,6 @@ export interface TakeoverObservation extends TakeoverFacts {
   /** The cluster with the derived topology. */
   readonly cluster: Cluster;
   readonly topologyText: string;
-  readonly patroniConflicts: readonly PatroniConflict[];
   readonly clusterId: string;
   readonly record: ClusterRecord | undefined;
   readonly links: readonly NodeLink[];

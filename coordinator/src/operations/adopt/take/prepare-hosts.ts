@@ -6,6 +6,7 @@
 import { formatBytes } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import type { Warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { type Progress, throttleByPercent } from '../../../base/progress.js';
@@ -31,12 +32,12 @@ import type { DiscoveredMember } from './plan/refuse-take.js';
 
 const copyMsMax = 5 * 60_000;
 
-/** Writes only to the agents' own directories. Returns warnings. */
+/** Writes only to the agents' own directories. */
 export async function rehearseTakeover(
   context: CommandContext,
   { links, members, version, cluster: { topology } }: TakeoverObservation,
   nodes: readonly string[],
-): Promise<string[]> {
+): Promise<Warning[]> {
   await runOnAllAgents(
     links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name)),
     ({ nodeAddress, call }) => {

@@ -59,6 +59,7 @@ async function setUp(taken: string[] = []) {
       node: undefined,
       drop: [],
       allowDowntime: false,
+      disconnectClients: false,
     });
     expect(change.outline(plan, observed).confirmation).toBeDefined();
     await change.rehearse?.(plan, observed);

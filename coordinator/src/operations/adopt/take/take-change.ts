@@ -3,7 +3,7 @@ import { systemClock } from '@etcd-agent/platform';
 import { rerunCommand } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { ensureEtcdLogin } from '../../../cluster/auth/etcd-login.js';
-import { describeConflict } from '../../../cluster/patroni/plan/conflicts.js';
+import { stepsAfterChange } from '../../../cluster/patroni/plan/conflicts.js';
 import { newClusterRecord } from '../../../cluster/record/cluster-record.js';
 import { nodeAddressOf } from '../../../cluster/record/open-cluster.js';
 import { recordInstalledCertificates } from '../../../cluster/revocation/node-ledger.js';
@@ -49,8 +49,7 @@ export function takeoverChange(
       rehearseTakeover(context, observed, ready),
       accessTo(connection, observed).requireEqualHashes(),
     ]);
-    const conflicts = observed.patroniConflicts.map((conflict) => `warning: ${describeConflict(conflict)}`);
-    return [...warnings, ...(observed.pki?.warnings ?? []), ...notes, ...conflicts];
+    return [...warnings, ...(observed.pki?.warnings ?? []), ...notes];
   };
   return {
     action: 'adopt take',
@@ -90,7 +89,10 @@ export function takeoverChange(
     ...((dryRun || !order.yes) && { rehearse }),
     async execute(plan, observed, operation) {
       if (order.yes) for (const warning of await rehearse(plan, observed)) context.terminal.show(warning);
-      return execute(context, order, plan, observed, operation);
+      const result = await execute(context, order, plan, observed, operation);
+      for (const step of stepsAfterChange(observed.patroniConflicts))
+        context.terminal.show(`now, for Patroni: ${step}`);
+      return result;
     },
     audit: ({ snapshot }) => ({ after: { snapshot } }),
   };

@@ -1,5 +1,6 @@
 import type { CertificateLifetime } from '@etcd-agent/pki';
 import type { ExistingTls } from '@etcd-agent/protocol';
+import type { Warning } from '../../../../base/advice/warning.js';
 import type { AdoptedPki } from '../../../../store/ca/adopted.js';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
 import type { UserProvidedCas } from '../../../../store/topology/schema/pki-settings.js';
@@ -26,5 +27,5 @@ export interface AdoptedPkiPlan {
   readonly caKey: { readonly node: string; readonly path: string; readonly chain: string } | undefined;
   readonly record: AdoptedPki;
   readonly steps: readonly string[];
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
 }

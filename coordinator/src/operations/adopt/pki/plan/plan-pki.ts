@@ -15,6 +15,7 @@ import {
   verifyChain,
 } from '@etcd-agent/pki';
 import { rerunCommand } from '../../../../base/advice/suggested-commands.js';
+import { warning } from '../../../../base/advice/warning.js';
 import { Failure } from '../../../../base/failure.js';
 import type { AdoptedPki } from '../../../../store/ca/adopted.js';
 import { isCertificateReplaceable } from '../../../security/certificates/plan/retained-certificates.js';
@@ -79,14 +80,18 @@ export function planAdoptedPki(facts: AdoptedPkiFacts): AdoptedPkiPlan {
         : 'issue certificates for the members',
     ],
     warnings: [
-      ...perNode(({ tls }) => tls.warnings),
-      ...warnings,
+      // etcd does not show whether a client has pinned a self-signed or outgoing certificate.
+      ...perNode(({ tls }) => tls.warnings).map((text) => warning('unknown', text)),
+      ...warnings.map((text) => warning('existing', text)),
       ...(records.some(({ needsCaKey }) => needsCaKey)
         ? [
-            "the client CA's key is not available, so the server certificates cannot be renewed until applications also trust the new etcd CA (see docs/guides/harden.md); if you have the key, set pki.etcdCa and run apply first",
+            warning(
+              'existing',
+              "the client CA's key is not available, so the server certificates cannot be renewed until applications also trust the new etcd CA (see docs/guides/harden.md); if you have the key, set pki.etcdCa and run apply first",
+            ),
           ]
         : []),
-    ].map((line) => `warning: ${line}`),
+    ],
   };
 }
 

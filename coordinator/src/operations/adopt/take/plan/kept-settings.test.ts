@@ -38,10 +38,11 @@ function plan({ settings = {}, url, kind = 'client', next, drop = [] }: Given) {
     ...next,
   }));
   return planTakeover(
-    { node: undefined, drop, allowDowntime: true },
+    { node: undefined, drop, allowDowntime: true, disconnectClients: false },
     {
       topology,
       members: [{ ...member, etcd: { ...member.etcd, listeners } }],
+      patroniConflicts: [],
       checks: new Map([['etcd0', { problems: [], warnings: [], hasBinary: true, walDisk: null }]]),
       version: '3.5.16',
       taken: [],

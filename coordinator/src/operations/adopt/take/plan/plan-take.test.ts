@@ -1,6 +1,7 @@
 import type { TakeoverCheck } from '@etcd-agent/protocol';
 import { describe, expect, test } from 'vitest';
 import { Failure } from '../../../../base/failure.js';
+import type { PatroniConflict } from '../../../../cluster/patroni/plan/conflicts.js';
 import { topologySchema } from '../../../../store/topology/schema/schema.js';
 import { inspectedLayouts, inspectionOfLayout } from '../../../../testing/inspected-layouts.js';
 import type { EtcdFacts, InspectionFacts } from '../../inspect/plan/facts.js';
@@ -18,11 +19,12 @@ interface Given extends Partial<TakeoverRequest> {
   readonly check?: Partial<TakeoverCheck>;
   readonly taken?: readonly string[];
   readonly version?: string;
+  readonly patroniConflicts?: readonly PatroniConflict[];
 }
 
 function plan(
   facts: InspectionFacts,
-  { own, check, taken = [], version = '3.5.16', ...request }: Given = {},
+  { own, check, taken = [], version = '3.5.16', patroniConflicts = [], ...request }: Given = {},
 ) {
   const members = requireAdoptableMembers(facts, taken);
   const found = { problems: [], warnings: [], hasBinary: true, walDisk: null, ...check };
@@ -30,10 +32,13 @@ function plan(
   const walDisks = new Map(members.map(({ node }) => [node, found.walDisk]));
   const document = deriveTopology({ ...stored, ...own }, facts, members, walDisks);
   const topology = topologySchema.parse(JSON.parse(JSON.stringify(document)));
-  const observed = { topology, members, version, taken, checks, v2Keys: facts.v2.keys };
+  const observed = { topology, members, version, taken, checks, v2Keys: facts.v2.keys, patroniConflicts };
   return {
     topology,
-    ...planTakeover({ node: undefined, drop: [], allowDowntime: false, ...request }, observed),
+    ...planTakeover(
+      { node: undefined, drop: [], allowDowntime: false, disconnectClients: false, ...request },
+      observed,
+    ),
   };
 }
 
@@ -111,6 +116,15 @@ describe('the topology that adopt take derives from an existing cluster', () => 
 });
 
 describe('adoption checks', () => {
+  test('refuse restarts that can demote a Patroni primary, unless the operator accepts that', () => {
+    const patroniConflicts = [
+      { id: 'abortedRenewal', severity: 'blocks', message: 'db', before: ['pause'], after: ['resume'] },
+    ] as const;
+    expect(() => plan(base, { patroniConflicts })).toThrow('can demote a PostgreSQL primary');
+    expect(plan(base, { patroniConflicts, disconnectClients: true }).warnings.join()).toContain('resume');
+    expect(plan(base, { patroniConflicts, taken: ['etcd0', 'etcd1', 'etcd2'] }).nodes).toEqual([]);
+  });
+
   test.each(['true', '1', 'yes'])('refuse force-new-cluster=%s, even with --drop', (value) => {
     const drop = ['force-new-cluster'];
     expect(refused(withSetting('ETCD_FORCE_NEW_CLUSTER', value), { drop })).toEqual(['etcd1']);
@@ -249,11 +263,12 @@ test('a member whose data directory has moved since the first takeover is not ta
     checks,
     version: '3.5.16',
     taken: ['etcd0'],
+    patroniConflicts: [],
     v2Keys: null,
   };
-  expect(() => planTakeover({ node: undefined, drop: [], allowDowntime: false }, facts)).toThrow(
-    'cannot be adopted',
-  );
+  expect(() =>
+    planTakeover({ node: undefined, drop: [], allowDowntime: false, disconnectClients: false }, facts),
+  ).toThrow('cannot be adopted');
 });
 
 test('a takeover during NOSPACE is refused with one etcdctl command that clears the alarm', () => {

@@ -2,7 +2,9 @@
 
 import { envVariableOf, flagNameOf, parseEtcdVersion, tuningKeyOf } from '@etcd-agent/etcd';
 import type { RehearsedSettings, TakeoverCheck } from '@etcd-agent/protocol';
+import { type Warning, warning } from '../../../../base/advice/warning.js';
 import { requireLogReplaySupport } from '../../../../cluster/agents/plan/require-agents.js';
+import { guardPatroniConflicts, type PatroniConflict } from '../../../../cluster/patroni/plan/conflicts.js';
 import { etcdSettingsOf } from '../../../../cluster/specs/plan/tuning.js';
 import { isWildcard } from '../../../../store/topology/addresses.js';
 import { nodeAddressesOf } from '../../../../store/topology/node-addresses.js';
@@ -26,6 +28,7 @@ export interface TakeoverRequest {
   /** etcd options that may be lost or changed. */
   readonly drop: readonly string[];
   readonly allowDowntime: boolean;
+  readonly disconnectClients: boolean;
 }
 
 export interface TakeoverFacts {
@@ -34,6 +37,7 @@ export interface TakeoverFacts {
   readonly members: readonly DiscoveredMember[];
   readonly version: string;
   readonly v2Keys: number | null;
+  readonly patroniConflicts: readonly PatroniConflict[];
   readonly taken: readonly string[];
   /** One entry for each node that is not taken yet. */
   readonly checks: ReadonlyMap<string, TakeoverCheck>;
@@ -45,13 +49,13 @@ export interface TakeoverPlan {
   readonly installs: readonly string[];
   /** Whether all nodes are taken afterward. */
   readonly completes: boolean;
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
 }
 
 /** Checks every remaining node, even if the request names only one. */
 export function planTakeover(
   request: TakeoverRequest,
-  { topology, members, version, taken, checks, v2Keys }: TakeoverFacts,
+  { topology, members, version, taken, checks, v2Keys, patroniConflicts }: TakeoverFacts,
 ): TakeoverPlan {
   refuseUnknownOptions(request.drop, members);
   if (taken.length === 0 && topology.snapshots?.continuous)
@@ -90,8 +94,12 @@ export function planTakeover(
     installs: nodes.filter((node) => !checks.get(node)!.hasBinary),
     completes: nodes.length === remaining.length,
     warnings: [
-      ...[...warnings].map(([text, on]) => `warning: ${on.join(', ')}: ${text}`),
-      ...(v2Keys ? ['warning: the cluster has v2 keys; they stay, but no snapshot contains them'] : []),
+      // A lost setting that applications can notice has been refused above, unless --drop names it.
+      ...[...warnings].map(([text, on]) => warning('harmless', `${on.join(', ')}: ${text}`)),
+      ...(v2Keys
+        ? [warning('existing', 'the cluster has v2 keys; they stay, but no snapshot contains them')]
+        : []),
+      ...(nodes.length > 0 ? guardPatroniConflicts(patroniConflicts, request.disconnectClients) : []),
     ],
   };
 }
