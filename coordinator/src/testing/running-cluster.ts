@@ -83,6 +83,8 @@ export class RunningCluster {
   /** The changes to the members so far, such as `restart n1`. */
   readonly history: string[] = [];
   readonly keys = new Map<string, string>();
+  /** The lease of every key. */
+  lease = '1';
   leader = 'n0';
   alarms: Alarm[] = [];
   nowMs = 0;
@@ -178,10 +180,10 @@ export class RunningCluster {
       get: async (key: string) => ({ kind: 'found', value: this.keys.get(key) }),
       read: async (key: Buffer) => {
         const value = serving() && this.keys.get(key.toString());
-        return value === undefined ? undefined : { key, value: Buffer.from(value) };
+        return value === undefined ? undefined : { key, value: Buffer.from(value), lease: this.lease };
       },
       // Every key has a lease.
-      listLeases: () => [{ id: '1', keys: [...this.keys.keys()].map((key) => Buffer.from(key)) }],
+      listLeases: () => [{ id: this.lease, keys: [...this.keys.keys()].map((key) => Buffer.from(key)) }],
       delete: async (key: string) => this.keys.delete(key),
       compact: async (revision: string) => this.history.push(`compact ${revision}`),
       defragment: async () => this.history.push(`defragment ${serving().name}`),

@@ -8,7 +8,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { mustRun, pollUntil } from './commands.js';
-import { currentSlot, fiveHostNames, type HostName, type LabSlot, networkNamespaceOf } from './paths.js';
+import { allHostNames, currentSlot, type HostName, type LabSlot, networkNamespaceOf } from './paths.js';
 
 /** A private mount of the unified hierarchy. Machines mount it at different paths, or not at all. */
 const hierarchyOf = (of: LabSlot) => join(of.runDir, 'cgroup');
@@ -20,7 +20,7 @@ export async function createCgroups(): Promise<void> {
   await mustRun('mount', ['-t', 'cgroup2', 'cgroup2', hierarchyOf(currentSlot)]);
   // Groups outlive an unmount. A leftover group may still be frozen, and no host would boot in it.
   await removeCgroups(currentSlot);
-  for (const host of fiveHostNames) mkdirSync(cgroupOf(host), { recursive: true });
+  for (const host of allHostNames) mkdirSync(cgroupOf(host), { recursive: true });
 }
 
 export function cgroupOf(host: HostName, of = currentSlot): string {
@@ -41,7 +41,7 @@ export async function whileFrozen<T>(host: HostName, during: () => Promise<T>): 
 /** Kills the remaining processes of all hosts and removes the groups. Does nothing if the hierarchy is not mounted. */
 export async function removeCgroups(of: LabSlot): Promise<void> {
   if (!existsSync(hierarchyOf(of))) return;
-  for (const host of fiveHostNames) {
+  for (const host of allHostNames) {
     const group = cgroupOf(host, of);
     if (!existsSync(group)) continue;
     const kill = join(group, 'cgroup.kill');
@@ -67,7 +67,7 @@ async function removeV1Cgroups(of: LabSlot): Promise<void> {
   mkdirSync(hierarchy, { recursive: true });
   // A killed run may have left it mounted.
   if (!existsSync(join(hierarchy, 'cgroup.procs'))) await mustRun('mount', [...v1MountArguments, hierarchy]);
-  for (const host of fiveHostNames) {
+  for (const host of allHostNames) {
     const group = join(hierarchy, networkNamespaceOf(host, of));
     if (existsSync(group)) removeTree(group);
   }

@@ -1,5 +1,5 @@
 /**
- * Runs three or five hosts on one machine as systemd containers with the runbook's addresses, plus a network namespace
+ * Runs three to six hosts on one machine as systemd containers with the runbook's addresses, plus a network namespace
  * for the coordinator. Requires root, a kernel that allows containers, and Debian 12 unless the hosts boot an image.
  * Otherwise, it reports the reason.
  */

@@ -5,7 +5,7 @@ import { removeCgroups } from './cgroups.js';
 import { mustRun } from './commands.js';
 import { removeNetwork } from './network.js';
 import {
-  fiveHostNames,
+  allHostNames,
   type LabSlot,
   labSlots,
   namespaceConfig,
@@ -24,7 +24,7 @@ export async function removeLeftovers(of: LabSlot): Promise<void> {
     .map((line) => line.split(' ')[1] ?? '')
     .filter((path) => path.startsWith(`${of.runDir}/`));
   for (const path of mounted.reverse()) await mustRun('umount', [path]);
-  for (const name of fiveHostNames) {
+  for (const name of allHostNames) {
     rmSync(`/run/systemd/nspawn/propagate/${networkNamespaceOf(name, of)}`, { recursive: true, force: true });
   }
   // Removed last, because its presence shows that the cleanup is incomplete.

@@ -4,7 +4,7 @@
  */
 import { mustRun, runCommand } from './commands.js';
 import {
-  fiveHostNames,
+  allHostNames,
   type HostName,
   hostAddresses,
   type LabSlot,
@@ -22,7 +22,7 @@ export async function createNetwork(): Promise<void> {
     await ip('-n', labNamespace, 'addr', 'add', `${address}/${subnet.bits}`, 'dev', 'br0');
   }
   await ip('-n', labNamespace, 'link', 'set', 'br0', 'up');
-  for (const host of fiveHostNames) await addHost(host);
+  for (const host of allHostNames) await addHost(host);
 }
 
 /** Assigns the host's default address, or another one in the subnet. */
@@ -78,7 +78,7 @@ export async function removeNetwork(of: LabSlot): Promise<void> {
   const existing = new Set(
     (await mustRun('ip', ['netns', 'list'])).split('\n').map((line) => line.split(' ')[0]),
   );
-  for (const namespace of [...fiveHostNames, 'bridge'].map((name) => networkNamespaceOf(name, of))) {
+  for (const namespace of [...allHostNames, 'bridge'].map((name) => networkNamespaceOf(name, of))) {
     if (!existing.has(namespace)) continue;
     const pids = (await runCommand('ip', ['netns', 'pids', namespace])).stdout.split('\n').filter(Boolean);
     for (const pid of pids) killProcess(Number(pid));

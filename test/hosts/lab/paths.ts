@@ -76,8 +76,10 @@ export const hostAddresses = {
   etcd2: '192.168.124.24',
   etcd3: '192.168.124.25',
   etcd4: '192.168.124.26',
+  etcd5: '192.168.124.27',
 } as const;
 export type HostName = keyof typeof hostAddresses;
-export const fiveHostNames = Object.keys(hostAddresses) as HostName[];
+export const allHostNames = Object.keys(hostAddresses) as HostName[];
+export const fiveHostNames = allHostNames.slice(0, 5);
 /** The runbook's hosts, which most labs have. */
 export const hostNames = fiveHostNames.slice(0, 3);

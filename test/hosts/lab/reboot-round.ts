@@ -6,7 +6,7 @@ import { sleep } from '../../support/wait.js';
 import { mustRun, waitMsMax } from './commands.js';
 import type { LabHost } from './host.js';
 import { healPartitions, partitionNetwork } from './partition.js';
-import { fiveHostNames, labNamespace } from './paths.js';
+import { allHostNames, labNamespace } from './paths.js';
 
 /** Polls every 50 ms, because a slower poll would give the host's agent time that a real tool does not. */
 const sshProbe = 'until read -r -t 1 line <"/dev/tcp/$0/22" && [[ $line == SSH-* ]]; do sleep 0.05; done';
@@ -53,7 +53,7 @@ export async function rebootInTurn(hosts: readonly LabHost[], offMs: number): Pr
 
 /** The network namespace of a host without power still refuses connections, as a real host would not. */
 async function dropPacketsFor(host: LabHost, ms: number): Promise<void> {
-  await Promise.all([partitionNetwork([host.name], [...fiveHostNames, 'application']), sleep(ms)]);
+  await Promise.all([partitionNetwork([host.name], [...allHostNames, 'application']), sleep(ms)]);
   await healPartitions();
 }
 

@@ -15,6 +15,7 @@ import {
   bucketOptions,
   canaryOptions,
   confirmOption,
+  disconnectClientsFlag,
   dryRunFlag,
   outputFormatOption,
   parseDurationOption,
@@ -245,6 +246,7 @@ export const maintenanceCommands = {
     summary: 'set the quota with a rolling restart, leader last',
     options: {
       bytes: parsedArgument('<size>', 'size, such as 4GiB, 512MiB or 4294967296', bytesOf),
+      disconnectClients: disconnectClientsFlag,
       yes: yesFlag,
     },
     examples: ['quota set 8GiB', 'quota set 4GiB --yes'],

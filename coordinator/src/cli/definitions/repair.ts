@@ -17,6 +17,7 @@ import { packageOptionHelp, sshOptions } from './setup.js';
 import {
   bucketOptions,
   confirmOption,
+  disconnectClientsFlag,
   dryRunFlag,
   parseDurationOption,
   startTimeoutOption,
@@ -74,6 +75,7 @@ export const repairCommands = {
     options: {
       node: positionalArgument('<node>'),
       dryRun: dryRunFlag('print the safety checks without making changes'),
+      disconnectClients: disconnectClientsFlag,
       yes: yesFlag,
     },
     examples: ['member remove etcd2 --dry-run', 'member remove etcd2 --yes'],

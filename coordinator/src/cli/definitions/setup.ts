@@ -12,6 +12,7 @@ import {
 import {
   canaryOptions,
   confirmOption,
+  disconnectClientsFlag,
   dryRunFlag,
   parseDurationOption,
   parseWholeNumber,
@@ -143,6 +144,7 @@ To install without ssh, copy the package to each host and run as root:
         'abandon an unfinished bootstrap, move its data directories aside and start over',
       ),
       timeoutMs: timeoutOption('how long to wait for the members to become healthy', 120_000),
+      disconnectClients: disconnectClientsFlag,
     },
     examples: ['bootstrap --dry-run', 'bootstrap --yes'],
     renewsCertificates: (options) => !options.dryRun,
@@ -170,10 +172,7 @@ To install without ssh, copy the package to each host and run as root:
         '--remove <nodes...>',
         'permanently remove these nodes, which must no longer be listed in the topology file',
       ),
-      disconnectClients: flagOption(
-        '--disconnect-clients',
-        'close http client ports even if applications are connected to them',
-      ),
+      disconnectClients: disconnectClientsFlag,
       yes: flagOption('-y, --yes', 'restart or remove members without asking for confirmation'),
       confirm: stringOption(
         '--confirm <name>',

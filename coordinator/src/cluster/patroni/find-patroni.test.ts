@@ -10,7 +10,7 @@ test('the search stops at the limit of leases, reads no other key, and says that
     for (;;) yield { id: String(leases++), keys: [Buffer.from(`/locks/${leases}`)] };
   }
   const search = await findPatroniClusters(LiveKeyReader.over({ listLeases, read, close() {} }));
-  expect(search).toEqual({ clusters: [], problem: expect.stringContaining('more than 10000 leases') });
+  expect(search).toMatchObject({ clusters: [], problem: expect.stringContaining('more than 10000 leases') });
   expect(leases).toBe(leasedKeysMax + 1);
   expect(read).not.toHaveBeenCalled();
 });

@@ -13,6 +13,7 @@ const searchMsMax = 10_000;
  */
 export async function findPatroniClusters(reader: LiveKeyReader): Promise<PatroniSearch> {
   const members = new Map<string, PatroniMember[]>();
+  const leases = new Map<string, string>();
   const registrations = await reader.leased((key) => /\/members\/[^/]+$/.test(key), searchMsMax);
   await reader.read(registrations.sort(), (stored) => {
     const key = decodeLatin1(stored.key);
@@ -25,6 +26,7 @@ export async function findPatroniClusters(reader: LiveKeyReader): Promise<Patron
       version: typeof version === 'string' && /^[\w.+-]{1,30}$/.test(version) ? version : null,
       hosts: [...new Set([connUrl, apiUrl].flatMap(hostOf))],
     };
+    leases.set(printable(key), stored.lease);
     members.set(prefix, [...(members.get(prefix) ?? []), member]);
   });
 
@@ -39,7 +41,7 @@ export async function findPatroniClusters(reader: LiveKeyReader): Promise<Patron
     primary: printable(values.get(`${prefix}leader`) ?? '') || null,
     ...settingsIn(values.get(`${prefix}config`) ?? ''),
   }));
-  return { clusters, problem: reader.problem ?? null };
+  return { clusters, leases, problem: reader.problem ?? null };
 }
 
 /** Applies Patroni's defaults. Like Patroni, accepts numbers and booleans as strings. */

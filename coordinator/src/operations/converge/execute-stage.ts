@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { refusalAdvice } from '../../base/advice/refusals.js';
+import { warning } from '../../base/advice/warning.js';
 import { Cancellation } from '../../base/cancellation.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
@@ -33,11 +34,13 @@ import type { ConvergeRequest, SshAccess } from './request.js';
 /** How long to wait for new members to become healthy. A joining member must first receive the whole database. */
 const healthyMsMax = 5 * 60_000;
 
+/** @param onUnmet receives each part of the request that the stage has skipped */
 export async function executeConvergeStage(
   context: CommandContext,
   request: ConvergeRequest,
   stage: ConvergeStage,
   guard: StageGuard,
+  onUnmet: (text: string) => void = () => {},
 ): Promise<void> {
   const { file, reading, resume } = request;
   if (stage.name !== 'init') await rememberConvergeFile(context.stateDir, file);
@@ -62,7 +65,8 @@ export async function executeConvergeStage(
       return;
     case 'apply':
     case 'add-nodes':
-      return applyTopology(context, stage.apply, resume, guard);
+      for (const text of await applyTopology(context, stage.apply, resume, guard)) onUnmet(text);
+      return;
     case 'readdress':
       if (stage.isResumed)
         await runChange(
@@ -85,16 +89,17 @@ export async function executeConvergeStage(
       );
       return;
     case 'bootstrap':
-      return bootstrapNodes(context, guard);
+      return bootstrapNodes(context, guard, request.disconnectClients);
   }
 }
 
+/** Returns the parts of the request that were skipped. */
 export async function applyTopology(
   context: CommandContext,
   { request, reading }: PlannedApply,
   resume: string,
   guard: StageGuard,
-): Promise<void> {
+): Promise<readonly string[]> {
   const change = applyChange(context, request, async () => reading, resume);
   const published = resultOfChange(
     await runChange(context, change, stageRunOptions(guard, describeApplyEffects)),
@@ -104,10 +109,16 @@ export async function applyTopology(
     ({ nodeAddress }) => !published.record.replaces.some(({ node }) => node === nodeAddress.name),
   );
   if (missed !== undefined && missed.length > 0) throw combineNodeFailures(missed);
+  return published?.unmet ?? [];
 }
 
-export async function bootstrapNodes(context: CommandContext, guard: StageGuard): Promise<void> {
+export async function bootstrapNodes(
+  context: CommandContext,
+  guard: StageGuard,
+  disconnectClients = false,
+): Promise<void> {
   const outcome = await bootstrap(context, {
+    disconnectClients,
     reset: false,
     timeoutMs: healthyMsMax,
     ...stageRunOptions<BootstrapObservation, unknown>(guard, (_, { cluster, record, reset }) =>
@@ -119,7 +130,7 @@ export async function bootstrapNodes(context: CommandContext, guard: StageGuard)
   });
   const { findings, notes } = resultOfChange(outcome);
   for (const { node, check, message } of findings)
-    context.terminal.show(`warning: ${node} ${check}: ${message}`);
+    context.terminal.show(warning('existing', `${node} ${check}: ${message}`));
   for (const note of notes) context.terminal.show(note);
 }
 

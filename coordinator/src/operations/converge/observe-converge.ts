@@ -7,6 +7,7 @@ import { withNextStep } from '../../base/advice/next-step.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
+import { warning } from '../../base/advice/warning.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { openCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
@@ -92,12 +93,8 @@ export async function observeConverge(
     };
   }
   await previewRelease(context.progress, stored?.cluster.state, target, facts.hosts);
-  const warnings = [
-    ...absenceWarnings(facts),
-    ...facts.warnings,
-    ...(await previewBootstrap(context, facts)),
-  ];
-  return { ...facts, warnings };
+  const warnings = [...facts.warnings, ...(await previewBootstrap(context, facts))];
+  return { ...facts, warnings, skipped: describeSkippedNodes(facts) };
 }
 
 /** A forgotten or unnecessary sudo selects an empty state directory, so the cluster's own hosts look foreign. */
@@ -108,7 +105,7 @@ async function withOtherAccountAdvice(stateDir: string, error: unknown): Promise
   return new Failure({ ...error.parts, next }, { cause: error });
 }
 
-function absenceWarnings({ removed, hosts }: ConvergeFacts): string[] {
+function describeSkippedNodes({ removed, hosts }: ConvergeFacts): string[] {
   const declined = hosts.flatMap(({ node, notReplaced }) =>
     notReplaced ? [{ node, ...notReplaced.parts }] : [],
   );
@@ -117,10 +114,10 @@ function absenceWarnings({ removed, hosts }: ConvergeFacts): string[] {
       .filter((name) => !declined.some(({ node }) => node === name))
       .map(
         (name) =>
-          `warning: the member on ${name} was removed, and stays removed until you run ${coordinator()} member replace ${name}, or until a new host answers over ssh at its address`,
+          `the member on ${name} was removed, and stays removed until you run ${coordinator()} member replace ${name}, or until a new host answers over ssh at its address`,
       ),
     ...declined.map(({ node, what, cause = what, next = [] }) =>
-      withNextStep(`warning: ${node} is not replaced: ${cause}`, [next].flat().join('\n')),
+      withNextStep(`${node} is not replaced: ${cause}`, [next].flat().join('\n')),
     ),
   ];
 }
@@ -159,7 +156,7 @@ async function previewInit(
   if (install?.from === 'file') await checkEtcdFile(file, install);
   return {
     joining: topology.nodes.map(({ name }) => name),
-    warnings: userSuppliedCaProblems(topology).map((note) => `warning: ${note}`),
+    warnings: userSuppliedCaProblems(topology).map((note) => warning('requested', note)),
   };
 }
 

@@ -26,6 +26,7 @@ import { isUploadedSource } from '../../store/topology/schema/install-settings.j
 import { applyChange } from '../change/apply/apply-change.js';
 import { readdressChange, readdressMsMax } from '../change/readdress/readdress-change.js';
 import { checkNameResolution } from '../rehearsal/check-names.js';
+import { deferredRemovalWarnings } from '../rolling/plan/closing-endpoints.js';
 import type { ResourceScope } from '../runner/change.js';
 import type { StoredCluster } from './inspect-hosts.js';
 import {
@@ -173,8 +174,8 @@ export async function previewRunningCluster(
         : []),
       ...observed.clientNotes,
       ...(observed.revocationNotes ?? []),
-      ...(added.length > 0 && leaving.length > 0
-        ? [`warning: clients must stop using ${leaving.join(', ')}, which this run removes`]
+      ...(leaving.length > 0 && observed.endpointUsers !== undefined
+        ? deferredRemovalWarnings(observed.endpointUsers, nodeAddressesOf(target), request.disconnectClients)
         : []),
     ],
   };
@@ -212,6 +213,7 @@ async function previewReaddress(
   const warnings = [
     ...((await change.rehearse!(plan, observed)) ?? []),
     ...dependentUnitWarnings(await queryDependentUnits(observed.connections.links)),
+    ...observed.clientNotes,
   ];
   return { joining: [], readdress: { steps: plan.steps, isResumed: false }, warnings };
 }

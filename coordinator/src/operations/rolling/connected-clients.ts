@@ -6,17 +6,13 @@
 import type { DnsReport, PlaintextConnections } from '@etcd-agent/protocol';
 import { collectAnswers } from '../../cluster/agents/optional-query.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
-import { patroniHostsSetting } from '../../cluster/patroni/plan/hosts-setting.js';
 import { resolvedAddresses } from '../../cluster/preflight/check-dns.js';
 import { resolveNodeHostnames } from '../../cluster/preflight/resolve-names.js';
 import { isLoopback, isWildcard, urlHost } from '../../store/topology/addresses.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { type ConnectedClient, describeClient, patroniHostsOf } from './plan/closing-endpoints.js';
 
-export interface ConnectedClient {
-  readonly node: string;
-  readonly address: string;
-  readonly connections: number;
-}
+export { type ConnectedClient, describeClient };
 
 type Connected = Omit<ConnectedClient, 'node'>;
 /** The sockets that each agent reported, by node name. */
@@ -96,10 +92,6 @@ export function applicationConnections(
   });
 }
 
-export function describeClient({ node, address, connections }: ConnectedClient): string {
-  return `${address} is connected to ${node} (${connections} ${connections === 1 ? 'connection' : 'connections'})`;
-}
-
 /** Lists the connected clients and the endpoints they should switch to. `after` is the new membership. */
 export function connectedClientNotes(
   clients: readonly ConnectedClient[],
@@ -109,6 +101,6 @@ export function connectedClientNotes(
   return [
     ...clients.map(describeClient),
     `endpoints for kube-apiserver: --etcd-servers=${endpoints.join(',')}`,
-    `endpoints for Patroni: ${patroniHostsSetting(endpoints)}`,
+    `endpoints for Patroni: ${patroniHostsOf(after)}`,
   ];
 }

@@ -1,14 +1,15 @@
 /** Formats the plan and result of `apply`. */
+
 import { failureTolerance } from '@etcd-agent/etcd';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
-import type { CommandView } from '../../../base/view.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
 import { exitCodeForResponses, failedAgentNotes } from '../../../cluster/agents/query-agents.js';
 import { isRestartPending, pendingRestartText } from '../../../cluster/specs/plan/pending-restart.js';
-import type { PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
-import type { ApplyObservation } from '../../../operations/change/apply/apply-change.js';
+import type { ApplyObservation, ApplyResult } from '../../../operations/change/apply/apply-change.js';
 import type {
   ApplyPlan,
   ApplyRequest,
@@ -22,6 +23,7 @@ import {
   formatDifference,
   type TopologyDifference,
 } from '../../../store/topology/changes/differences.js';
+import type { ParsedTopology } from '../../../store/topology/read.js';
 
 export function applyPlanView(
   plan: ApplyPlan,
@@ -73,7 +75,7 @@ function planNotes(
   { reading, clientNotes, revocationNotes = [] }: ApplyObservation,
 ): string[] {
   return [
-    ...reading.warnings.map(({ where, path, message }) => `warning: ${where}: ${path} ${message}`),
+    ...topologyWarnings(reading),
     ...clientNotes,
     ...revocationNotes,
     ...(plan.kind === 'live' && plan.leaving.length > 0
@@ -81,6 +83,10 @@ function planNotes(
       : []),
     ...pkiNotes(plan),
   ];
+}
+
+export function topologyWarnings({ warnings }: ParsedTopology): Warning[] {
+  return warnings.map(({ where, path, message }) => warning('requested', `${where}: ${path} ${message}`));
 }
 
 /** Returns the commands that put changed `pki` settings into effect. */
@@ -136,13 +142,13 @@ export function storedTopologyView(
 export function applyResultView(
   plan: ApplyPlan & LiveApplyPlan,
   observed: ApplyObservation,
-  published: PublishSpecsResult,
+  published: ApplyResult,
   file: string,
 ): CommandView {
   const { changes, restarts: restarted } = plan;
   const waiting = plan.waiting.filter((node) => !restarted.includes(node));
-  const { updated, missed, record } = published;
-  return {
+  const { updated, missed, record, unmet = [] } = published;
+  const view: CommandView = {
     document: {
       kind: 'Apply',
       outcome: 'sent',
@@ -184,6 +190,7 @@ export function applyResultView(
           ]),
     ],
   };
+  return withUnmet(view, unmet);
 }
 
 function changeLines(changes: readonly TopologyDifference[]): string {

@@ -88,7 +88,7 @@ async function readdress(
   const { plan, observed, notes } = outcome;
   if (outcome.kind === 'done') {
     const view = restoredClusterView(observed.cluster, outcome.result);
-    return { ...view, notes: [...(view.notes ?? []), ...observed.monitoringNotes] };
+    return { ...view, notes: [...(view.notes ?? []), ...observed.clientNotes] };
   }
   return {
     document: {

@@ -5,9 +5,10 @@ import { setConvergeFile, suggestedApplyCommand } from '../../../base/advice/app
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { durationText } from '../../../base/durations.js';
-import type { CommandView } from '../../../base/view.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';
 import { readEditedTopology } from '../../../cluster/record/bootstrapped-record.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
@@ -31,7 +32,7 @@ import { healthExitCode } from '../../output/members.js';
 import { failedStageView, stageLines, stagesDocument } from '../../output/stages.js';
 import { withCertificateRenewal, withRenewalTimerNote } from '../security/certs.js';
 import { sshFlagArgs } from '../setup/install.js';
-import { pkiNotes } from './apply-view.js';
+import { pkiNotes, topologyWarnings } from './apply-view.js';
 
 export async function convergeHandler(
   context: CommandContext,
@@ -39,6 +40,7 @@ export async function convergeHandler(
 ): Promise<CommandView> {
   const request = await requestOf(flags, context.stateDir);
   const subject = { request, stateDir: context.stateDir };
+  const unmet: string[] = [];
   const outcome = await runStages<ConvergeStage, ConvergePlan>(
     context,
     {
@@ -48,7 +50,8 @@ export async function convergeHandler(
       ],
       plan: async () => planConvergeStages(await observeConverge(context, request)),
       preview: (plan) => convergePreview(plan, subject),
-      execute: (stage, guard) => executeConvergeStage(context, request, stage, guard),
+      execute: (stage, guard) =>
+        executeConvergeStage(context, request, stage, guard, (text) => unmet.push(text)),
     },
     flags,
   );
@@ -56,7 +59,7 @@ export async function convergeHandler(
   const members = isConverged
     ? (await (await openMaintenanceContext(context.stateDir)).observe()).members
     : [];
-  const result = convergeView(outcome, subject, members, flags);
+  const result = withUnmet(convergeView(outcome, subject, members, flags), unmet);
   if (!isConverged || flags.dryRun) return result;
   const view = await withRenewalTimerNote(context, result);
   if (!(await isRenewalDue(context))) return view;
@@ -114,7 +117,7 @@ function convergeView(
   outcome: StagedOutcome<ConvergePlan>,
   subject: Subject,
   members: readonly MemberState[],
-  { exitCode, confirm }: Pick<CliOptions<'apply'>, 'exitCode' | 'confirm'>,
+  { exitCode }: Pick<CliOptions<'apply'>, 'exitCode'>,
 ): CommandView {
   const { plan, done } = outcome;
   const { file, reading, resume } = subject.request;
@@ -144,18 +147,16 @@ function convergeView(
       notes: [...document.warnings, ...outcome.notes, nextStep(resume)],
     };
   const down = members.filter(({ healthy }) => !healthy);
-  const health = healthExitCode(members);
   const match =
     plan.removed.length > 0
       ? `lacks ${plan.removed.join(', ')}, which ${file} lists`
       : `${done === 0 ? 'already matches' : 'now matches'} ${file}`;
-  return {
+  const view = {
     document,
     table: `Cluster ${cluster} ${match}: ${members.length - down.length} of ${members.length} members healthy`,
-    // A script that has asked for replacements must notice one that did not happen.
-    exit: health === 'ok' && confirm !== undefined && plan.hasUnusableHost ? 'degraded' : health,
+    exit: healthExitCode(members),
     notes: [
-      ...(done === 0 || plan.hasUnusableHost ? document.warnings : []),
+      ...(done === 0 ? warningsOf({ ...plan, skipped: [] }, subject) : []),
       ...down.map(({ node, why }) => `${node} is not healthy: ${why}`),
       ...plan.stages.flatMap((stage) => (stage.name === 'apply' ? pkiNotes(stage.apply.plan) : [])),
       ...keyNotes,
@@ -165,6 +166,7 @@ function convergeView(
       ...(done > 0 || down.length > 0 ? [nextStep(`${coordinator()} status`)] : []),
     ],
   };
+  return withUnmet(view, plan.skipped);
 }
 
 function stagesText({ stages }: ConvergePlan, { request, stateDir }: Subject): string {
@@ -174,9 +176,11 @@ function stagesText({ stages }: ConvergePlan, { request, stateDir }: Subject): s
   ].join('\n');
 }
 
-function warningsOf({ warnings }: ConvergePlan, { request: { reading } }: Subject): string[] {
+function warningsOf({ warnings, skipped }: ConvergePlan, { request: { reading } }: Subject): string[] {
   return [
-    ...reading.warnings.map(({ where, path, message }) => `warning: ${where}: ${path} ${message}`),
+    ...topologyWarnings(reading),
+    // The result repeats these, and exits with 3.
+    ...skipped.map((text) => warning('existing', text)),
     ...warnings,
   ];
 }

@@ -22,7 +22,7 @@ export async function memberRemoveHandler(
   context: CommandContext,
   { node, ...flags }: CliOptions<'member remove'>,
 ): Promise<CommandView> {
-  const outcome = await runChange(context, removeMemberChange(context, node), {
+  const outcome = await runChange(context, removeMemberChange(context, node, flags.disconnectClients), {
     ...flags,
     preview: ({ guards }, { clients, staying }) =>
       [safetyCheckTable(guards), ...connectedClientNotes(clients, staying)].join('\n'),

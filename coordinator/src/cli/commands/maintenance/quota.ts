@@ -44,9 +44,9 @@ export async function quotaHandler({ stateDir }: CommandContext): Promise<Comman
 
 export async function quotaSetHandler(
   context: CommandContext,
-  { bytes, yes }: CliOptions<'quota set'>,
+  { bytes, yes, disconnectClients }: CliOptions<'quota set'>,
 ): Promise<CommandView> {
-  const { kind, plan } = await runChange(context, quotaChange(context, bytes), { yes });
+  const { kind, plan } = await runChange(context, quotaChange(context, bytes, disconnectClients), { yes });
   if (kind === 'declined') throw declinedFailure();
   const after = await (await openMaintenanceContext(context.stateDir)).observe();
   const bypassed = plan.kind === 'live' ? (plan.bypassed ?? []) : [];

@@ -26,6 +26,8 @@ export interface RunningPatroni {
 
 export interface PatroniSearch {
   readonly clusters: readonly RunningPatroni[];
+  /** The lease of each member's printable key. A restart of Patroni changes it. */
+  readonly leases?: ReadonlyMap<string, string>;
   /** Why `clusters` may be incomplete. */
   readonly problem: string | null;
 }

@@ -305,13 +305,31 @@ describe('retirement', () => {
   );
 });
 
-it('a change that keeps an older Patroni from starting has a warning that names its members', async () => {
+it('a change that keeps an older Patroni from starting is refused, or with the override names its members', async () => {
   cluster.setAll({ version: '3.6.18', installedVersion: '3.6.18' });
   cluster.keys.set('/service/db/members/pg1', patroniRegistration('3.0.2'));
   cluster.etcd = { isOn: async () => true, users: async () => [], needsPasswords: () => false };
   const conflict = expect.stringMatching(/\(pg1 3.0.2\).*cannot start again/);
+  await expect(apply(tuned)).rejects.toThrow('can demote a PostgreSQL primary');
+  cluster.keys.set('/service/db/config', '{"pause":true}');
   expect((await apply(tuned)).warnings).not.toContainEqual(conflict);
-  expect(
-    (await apply(`${threeNodeTopology}etcd: { clientCertificates: require }\n`)).warnings,
-  ).toContainEqual(conflict);
+  const requiring = `${threeNodeTopology}etcd: { clientCertificates: require }\n`;
+  await expect(apply(requiring)).rejects.toMatchObject({
+    parts: { where: expect.arrayContaining([conflict]) },
+  });
+  expect((await apply(requiring, { disconnectClients: true })).warnings).toContainEqual(conflict);
+});
+
+it('the last endpoint from before the start of Patroni closes only after its restart', async () => {
+  cluster.keys.set('/service/db/members/pg1', patroniRegistration('4.1.6'));
+  cluster.etcd = { isOn: async () => false, users: async () => [], needsPasswords: () => false };
+  const movedTwo = moved.replace('10.0.0.12', '10.0.0.22');
+  const movedAll = movedTwo.replace('10.0.0.10', '10.0.0.20');
+  await expect(apply(movedAll)).rejects.toThrow('closes every endpoint');
+  await apply(moved);
+  await apply(movedTwo);
+  await expect(apply(movedAll)).rejects.toThrow('closes every endpoint');
+  cluster.lease = '2';
+  await apply(movedAll);
+  expect(await stored()).toBe(movedAll);
 });

@@ -2,12 +2,16 @@
 
 import { effectiveQuota } from '@etcd-agent/etcd';
 import type { UploadConfig, WebhookConfig } from '@etcd-agent/protocol';
+import type { Warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
-import { observePatroni } from '../../../cluster/patroni/observe-patroni.js';
-import { describeConflict, findConflictsOfChange } from '../../../cluster/patroni/plan/conflicts.js';
-import { etcdSetupOf } from '../../../cluster/patroni/plan/facts.js';
+import { hasNoSpaceAlarm } from '../../../cluster/members/plan/member-states.js';
+import {
+  guardPatroniConflicts,
+  type PatroniConflict,
+  stepsAfterChange,
+} from '../../../cluster/patroni/plan/conflicts.js';
 import { saveTopology } from '../../../cluster/record/cluster-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
@@ -34,10 +38,17 @@ import { fetchRelease } from '../../install-etcd/fetch-release.js';
 import { checkNameResolution } from '../../rehearsal/check-names.js';
 import { requireUsableSnapshotDir } from '../../rehearsal/check-snapshot-dir.js';
 import { rehearseTopology } from '../../rehearsal/rehearse.js';
+import { observeEndpointUsers } from '../../rolling/client-endpoints.js';
 import { connectedClientNotes, listConnectedClients } from '../../rolling/connected-clients.js';
 import { nodesWithUndeliveredUpdate } from '../../rolling/member-update.js';
 import { observeForRestart } from '../../rolling/observe-restarts.js';
 import { downtimeWarning } from '../../rolling/plan/check-restarts.js';
+import {
+  closesEndpoints,
+  type EndpointUsers,
+  guardClosingEndpoints,
+  patroniEndpointNotes,
+} from '../../rolling/plan/closing-endpoints.js';
 import type { Change, Confirmation, ResourceScope } from '../../runner/change.js';
 import type { IssuedNodeCertificates } from '../../security/certificates/issue-node-certificates.js';
 import { replaceUnusedAuthorities } from '../../security/certificates/replace-unused.js';
@@ -52,18 +63,12 @@ import {
 } from './apply-secrets.js';
 import { checkWalMoves } from './check-wal-moves.js';
 import { executeApply, issueCertificatesForNewAddresses } from './execute-apply.js';
-import { hardeningWarnings, issueHardeningCertificates } from './harden-certificates.js';
+import { checkClientTrust, findConflictsOfApply } from './guard-clients.js';
+import { issueHardeningCertificates } from './harden-certificates.js';
 import { monitoringNotes } from './monitoring-notes.js';
 import { observePlaintextClients } from './observe-plaintext.js';
-import type {
-  ApplyFacts,
-  ApplyPlan,
-  ApplyRequest,
-  LiveApplyPlan,
-  LiveClusterFacts,
-} from './plan/apply-facts.js';
+import type { ApplyFacts, ApplyPlan, ApplyRequest, LiveApplyPlan } from './plan/apply-facts.js';
 import { describeApplySteps, planApply } from './plan/plan-apply.js';
-import { clientCertificateWarnings } from './plan/plan-hardening.js';
 import { plaintextListenerWarnings } from './plan/plan-plaintext.js';
 import { refuseInspectedTopology, refuseTinyQuota } from './plan/refuse-changes.js';
 import { unreportedCertificateWarnings } from './revoke-removed-nodes.js';
@@ -74,6 +79,8 @@ export interface ApplyObservation extends ApplyFacts {
   readonly connections: AgentConnections;
   /** The etcd archive to install. Set only if the new topology changes the archive. */
   readonly etcdFile: VerifiedEtcdFile | undefined;
+  /** Set if the change, with its later stages, closes a client endpoint. */
+  readonly endpointUsers?: EndpointUsers | undefined;
   /** Messages listing the new endpoints and the clients that still use the old ones. */
   readonly clientNotes: readonly string[];
   /** Warnings shown if some of a removed node's certificates cannot be revoked. */
@@ -86,7 +93,12 @@ export interface ApplyObservation extends ApplyFacts {
  * The operation run by `apply`. If the cluster is not bootstrapped yet, nothing is sent to the agents and the result is
  * undefined.
  */
-export type ApplyChange = Change<ApplyObservation, ApplyPlan, PublishSpecsResult | undefined>;
+export type ApplyChange = Change<ApplyObservation, ApplyPlan, ApplyResult | undefined>;
+
+export interface ApplyResult extends PublishSpecsResult {
+  /** The parts of the request that were skipped. */
+  readonly unmet?: readonly string[];
+}
 
 /** `final` is the topology that clients will use, if later stages add nodes to the one that `read` returns. */
 export function applyChange(
@@ -98,6 +110,34 @@ export function applyChange(
 ): ApplyChange {
   let issued: readonly IssuedNodeCertificates[] = [];
   let authorities: StateDraft | undefined;
+  let conflicts: readonly PatroniConflict[] = [];
+  const { disconnectClients = false } = request;
+  const guardEndpoints = (
+    plan: ApplyPlan,
+    { endpointUsers, cluster, target }: ApplyObservation,
+  ): Warning[] => {
+    if (plan.kind !== 'live' || endpointUsers === undefined) return [];
+    const leaving = cluster.nodeAddresses.filter(({ name }) => plan.leaving.includes(name));
+    const after = [...nodeAddressesOf(target), ...leaving];
+    return guardClosingEndpoints(
+      endpointUsers,
+      after,
+      disconnectClients,
+      nodeAddressesOf(final?.topology ?? target),
+    );
+  };
+  const guardClients = async (
+    plan: LiveApplyPlan & ApplyPlan,
+    observed: ApplyObservation,
+  ): Promise<Warning[]> => {
+    const { live } = observed;
+    if (live === undefined) return [];
+    const ofTrust = await checkClientTrust(observed, plan, disconnectClients);
+    conflicts = await findConflictsOfApply(observed, plan, live);
+    // Patroni cannot be paused while writes fail.
+    const override = hasNoSpaceAlarm(live.state) ? 'emergency' : disconnectClients;
+    return [...guardEndpoints(plan, observed), ...ofTrust, ...guardPatroniConflicts(conflicts, override)];
+  };
   const change: ApplyChange = {
     action: loggedActions.apply,
     interruptsMembers: true,
@@ -121,7 +161,9 @@ export function applyChange(
       if (observed.live !== undefined)
         refuseDefaultedRetention(observed.cluster.topology, observed.reading, request.file);
       if (observed.live !== undefined) refuseTinyQuota(observed.cluster.topology.etcd, observed.target.etcd);
-      return planApply(request, observed);
+      const plan = planApply(request, observed);
+      guardEndpoints(plan, observed);
+      return plan;
     },
     outline(plan, { cluster }) {
       const steps = describeApplySteps(plan, request);
@@ -137,7 +179,8 @@ export function applyChange(
           : {}),
       };
     },
-    rehearse(plan, { cluster, record, connections, target, live }) {
+    rehearse(plan, observed) {
+      const { cluster, record, connections, target, live } = observed;
       if (record === undefined && plan.changes.some(isOwnCaChange))
         return replaceUnusedAuthorities(cluster, target).then((draft) => {
           authorities = draft;
@@ -151,16 +194,14 @@ export function applyChange(
         .concat(plan.rebuilt);
       const hasNewNames = dnsNamesOf(arriving).length > 0;
       const removes = plan.removeFirst.length + plan.removeLast.length + plan.leaving.length > 0;
-      const checkPatroni = async () =>
-        (changesEtcd || removes) && live !== undefined ? patroniWarnings(cluster, target, plan, live) : [];
+      const affectsClients = changesEtcd || removes || plan.hardening !== undefined;
       if (nodes.length + plan.certify.length === 0 && !hasNewNames && plan.hardening === undefined)
-        return removes ? checkPatroni() : undefined;
+        return removes ? guardClients(plan, observed) : undefined;
       return checkWalMoves(cluster.nodeAddresses, connections.links).then(async (ofWal) => {
         if (hasNewNames) await checkNameResolution(context.stateDir, connections.links, arriving);
         const warnings = [
           ...ofWal,
-          ...(await clientWarnings(cluster, target, connections)),
-          ...(await checkPatroni()),
+          ...(affectsClients ? await guardClients(plan, observed) : []),
           ...(await rehearseTopology(context, {
             connections: { links: connections.links, failures: [] },
             topology: target,
@@ -172,16 +213,16 @@ export function applyChange(
           plan.certify.length === 0
             ? []
             : await issueCertificatesForNewAddresses(context, next, plan.certify, connections);
-        if (plan.hardening === undefined) return warnings;
-        issued = await issueHardeningCertificates(context, next, plan.hardening, connections, issued);
-        return [...warnings, ...(await hardeningWarnings(cluster, plan.hardening, connections.links))];
+        if (plan.hardening !== undefined)
+          issued = await issueHardeningCertificates(context, next, plan.hardening, connections, issued);
+        return warnings;
       });
     },
     async execute(plan, { cluster: { state }, reading, connections, etcdFile }, operation) {
       if (etcdFile !== undefined)
         await operation.step('store the etcd archive', () => storeEtcdFile(state, etcdFile));
-      if (plan.kind === 'live')
-        return executeApply(context, {
+      if (plan.kind === 'live') {
+        const published = await executeApply(context, {
           plan,
           issued,
           reading,
@@ -190,6 +231,10 @@ export function applyChange(
           operation,
           resume,
         });
+        // The warning has scrolled away by now, and a forgotten pause disables the failover.
+        for (const step of stepsAfterChange(conflicts)) context.terminal.show(`now, for Patroni: ${step}`);
+        return published;
+      }
       await operation.step('store the topology', async () => {
         await authorities?.commit();
         await saveTopology(state, reading);
@@ -238,6 +283,7 @@ function withSecret<C extends SecretConfig>(
   secretOf: (observed: ApplyObservation) => SecretObservation<C> | undefined,
 ): ApplyChange {
   let tested: C | undefined;
+  let unmet: string | undefined;
   const ownerOf = ({ cluster, target }: ApplyObservation) => ({
     state: cluster.state,
     name: cluster.topology.name,
@@ -252,6 +298,7 @@ function withSecret<C extends SecretConfig>(
       return rehearseSecret(applied, context, ownerOf(observed), plan, { observed: secret, links }).then(
         async (result) => {
           tested = result.tested;
+          unmet = result.unmet;
           return [...result.warnings, ...((await change.rehearse!(plan, observed)) ?? [])];
         },
       );
@@ -259,8 +306,10 @@ function withSecret<C extends SecretConfig>(
     async execute(plan, observed, operation) {
       const published = await change.execute(plan, observed, operation);
       const config = tested;
-      if (published === undefined || config === undefined) return published;
-      return operation.step(`send the ${applied.secret.label}`, () =>
+      if (published === undefined) return undefined;
+      if (unmet !== undefined) return { ...published, unmet: [...(published.unmet ?? []), unmet] };
+      if (config === undefined) return published;
+      const sent = await operation.step(`send the ${applied.secret.label}`, () =>
         sendTestedSecret(
           applied,
           context,
@@ -269,6 +318,7 @@ function withSecret<C extends SecretConfig>(
           published,
         ),
       );
+      return { ...published, ...sent };
     },
   };
 }
@@ -312,17 +362,24 @@ async function observeApply(
   const closing = known
     .filter((node) => targetOf(node)?.clientURL !== node.clientURL)
     .map(({ name }) => name);
-  const clients = await listConnectedClients(connections.links, nodeAddresses, closing);
+  const finalNodes = nodeAddressesOf(final.topology);
+  const closesAny = closing.length > 0 || closesEndpoints(nodeAddresses, finalNodes);
+  const allClients = closesAny ? await listConnectedClients(connections.links, nodeAddresses) : [];
   const plaintextUsers = await observePlaintextClients(connections.links, known, targets);
   const facts = await observeForRestart(
     await openMaintenanceContext(state.path),
     connections,
     effectiveQuota(target.etcd),
   );
+  const endpointUsers = closesAny
+    ? await observeEndpointUsers(cluster, allClients, facts.state.members)
+    : undefined;
+  const clients = allClients.filter(({ node }) => closing.includes(node));
   return {
     ...stored,
     etcdFile,
     connections,
+    endpointUsers,
     live: {
       ...facts,
       plaintextUsers,
@@ -331,9 +388,12 @@ async function observeApply(
       absent: names.filter((name) => !enrolled.has(name)),
     },
     clientNotes: [
-      ...(closing.length === 0 ? [] : connectedClientNotes(clients, nodeAddressesOf(final.topology))),
+      ...(closing.length === 0 ? [] : connectedClientNotes(clients, finalNodes)),
+      ...(closing.length === 0 || endpointUsers === undefined
+        ? []
+        : patroniEndpointNotes(endpointUsers, finalNodes)),
       ...plaintextListenerWarnings(nodeAddresses, targets, plaintextUsers),
-      ...(await monitoringNotes(cluster, nodeAddressesOf(final.topology))),
+      ...(await monitoringNotes(cluster, finalNodes)),
     ],
     uploads: await observeSecret(uploadSecretHandler.secret, state, { target, file }, connections.links),
     webhook: await observeSecret(webhookSecretHandler.secret, state, { target, file }, connections.links),
@@ -343,30 +403,6 @@ async function observeApply(
       facts.levels,
     ),
   };
-}
-
-async function clientWarnings(
-  { topology, nodeAddresses }: Cluster,
-  target: ParsedTopology['topology'],
-  { links }: AgentConnections,
-): Promise<string[]> {
-  const before = topology.etcd.clientCertificates;
-  const after = target.etcd.clientCertificates;
-  const clients = before === after ? [] : await listConnectedClients(links, nodeAddresses);
-  return clientCertificateWarnings(before, after, [...new Set(clients.map(({ address }) => address))]);
-}
-
-async function patroniWarnings(
-  cluster: Cluster,
-  target: ParsedTopology['topology'],
-  { restarts, removeFirst, removeLast, leaving, voters }: LiveApplyPlan,
-  { state }: LiveClusterFacts,
-): Promise<string[]> {
-  const { search, etcd } = await observePatroni(cluster, state.members);
-  const sendsSigterm = voters.before === 1 && restarts.length > 0;
-  const stopsMembers = [restarts, removeFirst, removeLast, leaving].some((nodes) => nodes.length > 0);
-  const change = { before: etcd, after: etcdSetupOf(target, etcd), stopsMembers, sendsSigterm };
-  return findConflictsOfChange(search, change).map((conflict) => `warning: ${describeConflict(conflict)}`);
 }
 
 function confirmationOf(

@@ -5,6 +5,7 @@
 
 import type { UploadConfig, WebhookConfig } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { queryAgents } from '../../../cluster/agents/query-agents.js';
@@ -80,14 +81,21 @@ export async function observeSecret<C extends SecretConfig>(
   }
 }
 
-/** `tested` is the configuration to send. It is undefined if there is nothing new or a failure became a warning. */
+interface SecretRehearsal<Config> {
+  /** The configuration to send. Undefined if there is nothing new, or if it has failed its test. */
+  readonly tested?: Config;
+  readonly warnings: readonly string[];
+  /** Why agents keep a configuration that is known to be outdated. */
+  readonly unmet?: string;
+}
+
 export async function rehearseSecret<C extends SecretConfig>(
   handler: SecretHandler<C>,
   context: CommandContext,
   owner: SecretOwner,
   plan: ApplyPlan & LiveApplyPlan,
   { observed, links }: { readonly observed: SecretObservation<C>; readonly links: readonly NodeLink[] },
-): Promise<{ readonly tested?: C; readonly warnings: readonly string[] }> {
+): Promise<SecretRehearsal<C>> {
   const changesSettings = plan.changes.some(({ path }) => handler.keys.test(path));
   try {
     const config = observed.config();
@@ -100,9 +108,10 @@ export async function rehearseSecret<C extends SecretConfig>(
     const hasOtherWork = plan.changes.length + plan.restarts.length > 0 || handler.sendsOtherSecret(plan);
     if (!(error instanceof Failure) || changesSettings || !hasOtherWork) throw error;
     const { what, where = [] } = error.parts;
-    return {
-      warnings: [`warning: the agents keep their ${handler.secret.label}: ${[what, ...where].join('; ')}`],
-    };
+    const text = `the agents keep their ${handler.secret.label}: ${[what, ...where].join('; ')}`;
+    // If the file is unreadable, as on a second operator's host, the agents' copy may well be current.
+    if (observed.outdated.length === 0) return { warnings: [warning('unknown', text)] };
+    return { warnings: [warning('existing', text)], unmet: text };
   }
 }
 

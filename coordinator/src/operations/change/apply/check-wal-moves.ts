@@ -1,4 +1,5 @@
 /** Checks each new `walDir` on its host before `apply` changes anything. */
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import { Failure } from '../../../base/failure.js';
 import { runOnAllAgents } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
@@ -12,7 +13,7 @@ import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 export async function checkWalMoves(
   before: readonly NodeAddress[],
   links: readonly NodeLink[],
-): Promise<string[]> {
+): Promise<Warning[]> {
   const moving = links.filter(({ nodeAddress: { name, walDir } }) =>
     before.some((node) => node.name === name && node.walDir !== walDir),
   );
@@ -27,5 +28,5 @@ export async function checkWalMoves(
     });
   return findings
     .filter(({ result }) => result === 'warn')
-    .map(({ node, message }) => `warning: ${node}: ${message}`);
+    .map(({ node, message }) => warning('requested', `${node}: ${message}`));
 }

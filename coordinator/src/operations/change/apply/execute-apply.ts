@@ -2,6 +2,7 @@
  * Executes an `apply` plan on a running cluster. The topology is stored last, so that a rerun after an interruption
  * still detects the changes.
  */
+
 import { observeUntil } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
 import { system } from '../../../base/system.js';
@@ -26,6 +27,7 @@ import { addNodesToYaml } from '../../../store/topology/changes/edit.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import type { ParsedTopology } from '../../../store/topology/read.js';
+import { recordOpenedEndpoints, recordPlannedEndpoints } from '../../rolling/client-endpoints.js';
 import type { Canary } from '../../rolling/restart-members.js';
 import { restartMembers } from '../../rolling/restart-members.js';
 import { updateMemberPeerURL } from '../../rolling/update-peer-url.js';
@@ -65,6 +67,7 @@ export async function executeApply(
     );
   await removeMembers(context, plan.removeFirst, connections, operation);
   const maintenance = await openMaintenanceContext(context.stateDir);
+  await recordPlannedEndpoints(maintenance.cluster, nodeAddressesOf(reading.topology));
   if (issued.length > 0)
     await operation.step('install certificates', () =>
       installCertificatesSequentially(maintenance.cluster.state, issued, connections.links),
@@ -105,6 +108,9 @@ export async function executeApply(
     await context.progress.phase(`Wait for ${reconfigured.join(', ')} to start`, () =>
       waitUntilServing(maintenance, reconfigured),
     );
+  // `bootstrap` does this for the nodes that have yet to join.
+  if (restarts.length > 0 || plan.joining.length + plan.rebuilt.length === 0)
+    await recordOpenedEndpoints(state);
   // A member that has not restarted yet still needs the password. The next `apply` removes it then.
   const isSettled = published.missed.length === 0 && plan.waiting.every((node) => restarts.includes(node));
   if (!needsLogin && isSettled && maintenance.credentials.login !== undefined)

@@ -3,17 +3,13 @@
  * before any node loses a CA, so a member can restart at any moment. Both steps are safe to repeat.
  */
 import { chainToRoot } from '@etcd-agent/pki';
-import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
-import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { AuditedOperation } from '../../../store/audit/operation.js';
 import { readAdoptedPki, saveAdoptedPki } from '../../../store/ca/adopted.js';
-import { clientCertificateRows } from '../../../store/ca/ledger/issued-certificates.js';
 import { readAuthority, saveCaBundle } from '../../../store/ca/signing-authority.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
-import { listConnectedClients } from '../../rolling/connected-clients.js';
 import { installCertificatesSequentially } from '../../security/certificates/install-certificates.js';
 import {
   type IssuedNodeCertificates,
@@ -75,31 +71,4 @@ async function forgetPreviousCa(draft: StateDir, name: 'etcd' | 'peer'): Promise
   const { known } = await readAuthority(draft, name, new Date());
   await saveCaBundle(draft, name, chainToRoot(known).join(''));
   await saveAdoptedPki(draft, { ...adopted, previous: { ...adopted.previous, [name]: [] } });
-}
-
-/** Tells the operator what applications need before the change, and which ones are connected. */
-export async function hardeningWarnings(
-  { state, nodeAddresses }: Cluster,
-  { replacesCertificates, drops }: PkiHardeningPlan,
-  links: readonly NodeLink[],
-): Promise<string[]> {
-  const lacksKey = (await readAdoptedPki(state))?.nodes.some(({ needsCaKey }) => needsCaKey);
-  const rejections = [
-    ...(replacesCertificates && lacksKey
-      ? ['applications that trust only the previous CA will reject the new server certificates']
-      : []),
-    ...(drops.includes('etcd')
-      ? ['applications with a certificate from the previous client CA will be rejected']
-      : []),
-  ];
-  if (rejections.length === 0) return [];
-  const connected = [
-    ...new Set((await listConnectedClients(links, nodeAddresses)).map(({ address }) => address)),
-  ];
-  const issued = [...new Set((await clientCertificateRows(state, new Date())).map(({ name }) => name))];
-  return [
-    ...rejections.map((line) => `warning: ${line}`),
-    `warning: clients are connected from: ${connected.join(', ') || 'none'}; new files were issued for: ${issued.join(', ') || 'none'}`,
-    `first: ${refusalAdvice.newClientFiles().next}`,
-  ];
 }

@@ -18,7 +18,7 @@ import { applyChange } from './apply-change.js';
 import type { ApplyPlan } from './plan/apply-facts.js';
 import { quotaBytesMin } from './plan/refuse-changes.js';
 
-export function quotaChange(context: CommandContext, bytes: number): ApplyChange {
+export function quotaChange(context: CommandContext, bytes: number, disconnectClients = false): ApplyChange {
   const request = {
     file: 'the topology',
     remove: [],
@@ -26,6 +26,7 @@ export function quotaChange(context: CommandContext, bytes: number): ApplyChange
     canary: undefined,
     restartsPending: true,
     setsQuota: true,
+    disconnectClients,
   };
   const read = async (cluster: Cluster): Promise<ParsedTopology> => {
     await requireBootstrappedRecord(cluster);

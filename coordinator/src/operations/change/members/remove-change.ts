@@ -1,4 +1,5 @@
 /** Implements `coordinator member remove`. */
+
 import { observeUntil } from '@etcd-agent/platform';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
@@ -12,8 +13,10 @@ import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import type { AuditedOperation } from '../../../store/audit/operation.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
+import { observeEndpointUsers } from '../../rolling/client-endpoints.js';
 import type { ConnectedClient } from '../../rolling/connected-clients.js';
 import { listConnectedClients } from '../../rolling/connected-clients.js';
+import { type EndpointUsers, guardClosingEndpoints } from '../../rolling/plan/closing-endpoints.js';
 import type { Change } from '../../runner/change.js';
 import { waitForVoter } from './pick-voter.js';
 import type { MemberRemovalContext, MemberRemovalFacts, MemberRemovalOutcome } from './remove-member.js';
@@ -24,12 +27,14 @@ export interface RemovalObservation {
   readonly connections: AgentConnections;
   readonly facts: MemberRemovalFacts;
   readonly clients: readonly ConnectedClient[];
+  readonly users: EndpointUsers;
   readonly staying: readonly NodeAddress[];
 }
 
 export function removeMemberChange(
   context: CommandContext,
   node: string,
+  disconnectClients = false,
 ): Change<RemovalObservation, MemberRemovalFacts, MemberRemovalOutcome> {
   /**
    * The member shown in the confirmation prompt. Used to detect whether a repair changed the member ID while the prompt
@@ -46,13 +51,21 @@ export function removeMemberChange(
       const removal = await openRemoval(context, node);
       const { cluster, record } = removal;
       const connections = await scope.agents(cluster, cluster.nodeAddresses);
-      const clients = await listConnectedClients(connections.links, cluster.nodeAddresses, [node]);
-      const facts = await observeRemoval(removal, connections);
+      const allClients = await listConnectedClients(connections.links, cluster.nodeAddresses);
+      const clients = allClients.filter((client) => client.node === node);
+      // A second probe would wait for a lost host again.
+      const view = await removal.observe();
+      const facts = await observeRemoval({ ...removal, observe: async () => view }, connections);
+      const members = view.endpoints.map(({ name, health }) => ({ node: name, healthy: health.kind === 'healthy' }));
+      const users = await observeEndpointUsers(cluster, allClients, members);
       shown ??= facts;
       const staying = desiredNodes(cluster.nodeAddresses, record).filter(({ name }) => name !== node);
-      return { removal, connections, facts: { ...facts, memberId: shown.memberId }, clients, staying };
+      return { removal, connections, facts: { ...facts, memberId: shown.memberId }, clients, users, staying };
     },
-    plan: ({ facts }) => facts,
+    plan({ facts, users, staying }) {
+      if (facts.guards.every(({ ok }) => ok)) guardClosingEndpoints(users, staying, disconnectClients);
+      return facts;
+    },
     outline({ node: _, ...before }, { removal: { cluster } }) {
       const refusal = before.guards.find(({ ok }) => !ok)?.reason;
       return {

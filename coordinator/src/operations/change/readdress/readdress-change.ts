@@ -27,6 +27,7 @@ import { operationAuditDetails } from '../../recovery/from-snapshot/pipeline/run
 import { installData } from '../../recovery/from-snapshot/pipeline/stages.js';
 import { observeForRecovery } from '../../recovery/lost-quorum/observe.js';
 import { rehearseTopology } from '../../rehearsal/rehearse.js';
+import { connectedClientNotes } from '../../rolling/connected-clients.js';
 import type { Change, ResourceScope } from '../../runner/change.js';
 import { rehearseAndInstallCertificates } from '../../security/certificates/install-certificates.js';
 import { issueCertificatesForNodes } from '../../security/certificates/issue-node-certificates.js';
@@ -147,7 +148,11 @@ async function observe(scope: ResourceScope, stateDir: string, topology: Topolog
     installed,
     restore,
     snapshotDirs: stores.responded.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, ...value })),
-    monitoringNotes: await monitoringNotes(stored, cluster.nodeAddresses),
+    clientNotes: [
+      ...connectedClientNotes([], desired),
+      'to give Patroni its hosts, restart it; a reload is not enough (see docs/guides/patroni.md#change-etcds-endpoints)',
+      ...(await monitoringNotes(stored, cluster.nodeAddresses)),
+    ],
     changes: diffTopologiesByNodeName(stored.topology, topology),
     moves: addressMovesOf(stored.nodeAddresses, desired),
     disks: { ...disks, givenUp: [], from: undefined },

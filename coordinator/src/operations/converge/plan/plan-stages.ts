@@ -61,6 +61,8 @@ export interface ConvergeFacts {
   readonly resumesBootstrap?: boolean;
   /** The members that are removed after the new nodes have joined. */
   readonly leaving?: readonly string[];
+  /** Why each node in the file that gets no member is skipped. */
+  readonly skipped?: readonly string[];
   readonly warnings: readonly string[];
 }
 
@@ -76,8 +78,7 @@ export type ConvergeStage = ChangeStage & {
 
 export interface ConvergePlan extends StagedPlan<ConvergeStage> {
   readonly removed: readonly string[];
-  /** Whether a host that answers over ssh cannot take the place of a lost one. */
-  readonly hasUnusableHost: boolean;
+  readonly skipped: readonly string[];
   readonly warnings: readonly string[];
 }
 
@@ -134,8 +135,13 @@ export function planConvergeStages(facts: ConvergeFacts): ConvergePlan {
           name: target.name,
           question: `${target.name} has no quorum. This stops all members and restarts the cluster at the new addresses.`,
         };
-  const hasUnusableHost = hosts.some(({ notReplaced }) => notReplaced !== undefined);
-  return { stages, confirmation, removed: facts.removed, hasUnusableHost, warnings: facts.warnings };
+  return {
+    stages,
+    confirmation,
+    removed: facts.removed,
+    skipped: facts.skipped ?? [],
+    warnings: facts.warnings,
+  };
 }
 
 /** A lower bound for the number of members while they restart. */

@@ -66,7 +66,7 @@ export function bootstrap(
       resume: suggestedStageCommand('bootstrap'),
     }),
     execute: (steps, observed, operation) =>
-      execute({ context, checks, timeoutMs: request.timeoutMs }, steps, observed, operation),
+      execute({ context, checks, timeoutMs: request.timeoutMs }, steps, observed, operation, request),
     audit: ({ record: { clusterId, generation } }) => ({ after: { clusterId, generation } }),
   };
   // The checks normally run in the preflight step, after the nodes are enrolled and etcd is installed. Run them up
@@ -96,6 +96,7 @@ async function execute(
   agreed: Plan,
   before: BootstrapObservation,
   operation: AuditedSteps,
+  { disconnectClients }: BootstrapRequest,
 ): Promise<Result> {
   let observed = before;
   const enrol = agreed.find(({ kind }) => kind === 'enrol');
@@ -121,7 +122,7 @@ async function execute(
       notes: [],
     };
   const { state, nodeAddresses } = observed.cluster;
-  const { left, notes } = await removeLeavingMembers(parts.context, operation);
+  const { left, notes } = await removeLeavingMembers(parts.context, operation, disconnectClients);
   const staying = nodeAddresses.filter(({ name }) => !left.includes(name));
   // Reuse the result of the verification unless members were removed afterward.
   const clusterView =

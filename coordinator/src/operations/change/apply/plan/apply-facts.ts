@@ -15,7 +15,7 @@ export interface ApplyRequest {
   /** Nodes to remove from the cluster. They must not appear in the new topology file. */
   readonly remove: readonly string[];
   readonly noRestart: boolean;
-  /** Whether to close http client listeners that applications still use. */
+  /** Whether to continue although an application may lose etcd. */
   readonly disconnectClients?: boolean;
   readonly canary: Canary | undefined;
   /**

@@ -2,7 +2,12 @@ import { describe, expect, it, test } from 'vitest';
 import { Failure } from '../../../../base/failure.js';
 import type { Topology } from '../../../../store/topology/read.js';
 import type { LiveClusterFacts } from './apply-facts.js';
-import { clientCertificateWarnings, planPkiHardening, refuseAddedPkiSettings } from './plan-hardening.js';
+import {
+  clientCertificateWarnings,
+  guardClientTrust,
+  planPkiHardening,
+  refuseAddedPkiSettings,
+} from './plan-hardening.js';
 
 type Adopted = Topology['pki']['adopted'];
 const all = { keepCertificates: true, trustClientCa: true, trustPeerCa: true };
@@ -73,4 +78,27 @@ test.each([
 
 test('an unchanged setting causes no warning', () => {
   expect(clientCertificateWarnings('require', 'require', ['192.0.2.7'])).toEqual([]);
+});
+
+test('a change that is known to lock an application out needs the override', () => {
+  const facts = {
+    before: undefined,
+    after: undefined,
+    rejections: [],
+    isAuthEnabled: true,
+    clientHosts: ['192.0.2.7'],
+    issued: [],
+  };
+  const issued = [{ name: 'k8s', program: 'kube-apiserver' }];
+  const passwords = { ...facts, after: 'require', issued } as const;
+  const newCa = { ...facts, rejections: ['rejected'] };
+  expect(() => guardClientTrust(passwords, false)).toThrow('denies kube-apiserver');
+  expect(() => guardClientTrust(newCa, false)).toThrow('no application has been issued files');
+  for (const allowed of [
+    { ...passwords, isAuthEnabled: false },
+    { ...newCa, issued },
+    { ...newCa, clientHosts: [] },
+  ])
+    expect(guardClientTrust(allowed, false)).not.toEqual([]);
+  for (const forced of [passwords, newCa]) expect(guardClientTrust(forced, true)).not.toEqual([]);
 });

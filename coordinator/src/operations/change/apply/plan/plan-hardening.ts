@@ -1,9 +1,12 @@
-/** Plans the removal of `pki.adopted` settings, and warns about stricter client certificate checks. */
+/** Plans the removal of `pki.adopted` settings, and guards stricter client certificate checks. */
 
 import { suggestedApplyCommand } from '../../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { rerunCommandWithoutDryRun } from '../../../../base/advice/suggested-commands.js';
+import { refuseHarm, type Warning, warning } from '../../../../base/advice/warning.js';
 import { Failure } from '../../../../base/failure.js';
 import { requireCapability } from '../../../../cluster/agents/plan/require-agents.js';
+import { disconnectOverride } from '../../../../cluster/patroni/plan/conflicts.js';
 import type { Topology } from '../../../../store/topology/read.js';
 import type { TopologyFile } from '../../../../store/topology/schema/schema.js';
 import type { RestartFacts } from '../../../rolling/plan/check-restarts.js';
@@ -92,17 +95,71 @@ function onlyIn(one: Pki, other: Pki) {
   return switches.filter((key) => one.pki.adopted?.[key] && !other.pki.adopted?.[key]);
 }
 
+/** Describes the applications that the removed settings lock out. `lacksKey` means that the previous CA cannot sign. */
+export function rejectionsOf({ replacesCertificates, drops }: PkiHardeningPlan, lacksKey: boolean): string[] {
+  return [
+    ...(replacesCertificates && lacksKey
+      ? ['applications that trust only the previous CA will reject the new server certificates']
+      : []),
+    ...(drops.includes('etcd')
+      ? ['applications with a certificate from the previous client CA will be rejected']
+      : []),
+  ];
+}
+
 type Mode = TopologyFile['etcd']['clientCertificates'];
 
-/**
- * Describes which clients a change of `etcd.clientCertificates` disconnects. The coordinator cannot detect them.
- * @param clientHosts the addresses from which clients are connected now
- */
+export interface ClientTrustFacts {
+  readonly before: Mode;
+  readonly after: Mode;
+  /** The result of `rejectionsOf`. */
+  readonly rejections: readonly string[];
+  readonly isAuthEnabled: boolean;
+  /** The addresses from which clients are connected now. */
+  readonly clientHosts: readonly string[];
+  /** The application certificates that are not revoked. */
+  readonly issued: readonly { readonly name: string; readonly program?: string | undefined }[];
+}
+
+/** Refuses a change that is known to lock an application out. etcd does not report which certificate a client uses. */
+export function guardClientTrust(facts: ClientTrustFacts, disconnectClients: boolean): Warning[] {
+  const { before, after, rejections, clientHosts, issued } = facts;
+  const override = disconnectOverride(disconnectClients, 'locks them out');
+  const warnings = clientCertificateWarnings(before, after, clientHosts);
+  const apiServers = issued.filter(({ program }) => program === 'kube-apiserver');
+  if (before === undefined && after !== undefined && facts.isAuthEnabled && apiServers.length > 0) {
+    const harm = {
+      what: `with etcd.clientCertificates: ${after}, etcd denies kube-apiserver, which cannot send a password`,
+      where: [...new Set(apiServers.map(({ name }) => `the certificate ${name} is for kube-apiserver`))],
+      ...refusalAdvice.removeSetting({ setting: 'etcd.clientCertificates' }),
+    };
+    warnings.push(refuseHarm(harm, override));
+  }
+  if (rejections.length === 0) return warnings;
+  const connected = `clients are connected from: ${clientHosts.join(', ') || 'none'}`;
+  const { next } = refusalAdvice.newClientFiles();
+  if (clientHosts.length > 0 && issued.length === 0) {
+    const harm = {
+      what: 'no application has been issued files from the new CA',
+      where: [...rejections, connected],
+      next: `${next}\nthen: ${rerunCommandWithoutDryRun()}`,
+    };
+    return [...warnings, refuseHarm(harm, override)];
+  }
+  const names = [...new Set(issued.map(({ name }) => name))].join(', ') || 'none';
+  return [
+    ...warnings,
+    ...rejections.map((text) => warning('unknown', text)),
+    warning('unknown', `${connected}; new files were issued for: ${names}\nfirst: ${next}`),
+  ];
+}
+
+/** Describes which clients a change of `etcd.clientCertificates` may disconnect. */
 export function clientCertificateWarnings(
   before: Mode,
   after: Mode,
   clientHosts: readonly string[],
-): string[] {
+): Warning[] {
   if (before === after) return [];
   const effects = [
     before === 'ignore' && 'clients without a certificate from a trusted CA will be rejected',
@@ -116,6 +173,6 @@ export function clientCertificateWarnings(
     clientHosts.length > 0 && `check the clients that are connected from ${clientHosts.join(', ')}`,
   ];
   return effects.flatMap((effect) =>
-    effect === false ? [] : [`warning: etcd.clientCertificates: ${effect}`],
+    effect === false ? [] : [warning('requested', `etcd.clientCertificates: ${effect}`)],
   );
 }

@@ -1,6 +1,8 @@
 /** Validates and describes changes to the members' http URLs. */
+
 import type { PlaintextConnections } from '@etcd-agent/protocol';
 import { rerunCommand } from '../../../../base/advice/suggested-commands.js';
+import { warning } from '../../../../base/advice/warning.js';
 import { Failure } from '../../../../base/failure.js';
 import { requireCapability } from '../../../../cluster/agents/plan/require-agents.js';
 import { refuseSharedPort } from '../../../../cluster/agents/plan/versions.js';
@@ -110,11 +112,20 @@ export function checkPlaintextListeners(
     });
 }
 
+export function stopsAdvertisingHttp(
+  before: readonly NodeAddress[],
+  targets: readonly NodeAddress[],
+): boolean {
+  return addressMovesOf(before, targets).some(
+    (move) => advertisesHttp(move.before) && !advertisesHttp(move.after),
+  );
+}
+
 function advertisesHttp(node: NodeAddress): boolean {
   return node.advertiseClientURLs?.some(isHttp) === true;
 }
 
-/** Returns the warnings to show with the plan. */
+/** Returns the notes to show with the plan. `checkPlaintextListeners` refuses `users` without `--disconnect-clients`. */
 export function plaintextListenerWarnings(
   before: readonly NodeAddress[],
   targets: readonly NodeAddress[],
@@ -132,18 +143,27 @@ export function plaintextListenerWarnings(
     ...(opened.length === 0
       ? []
       : [
-          `warning: this change opens ${[...new Set(opened)].join(', ')} without TLS; anyone who can connect can read and change data without a certificate`,
+          warning(
+            'requested',
+            `this change opens ${[...new Set(opened)].join(', ')} without TLS; anyone who can connect can read and change data without a certificate`,
+          ),
         ]),
-    ...(moves.some((move) => advertisesHttp(move.before) && !advertisesHttp(move.after))
+    ...(stopsAdvertisingHttp(before, targets)
       ? [
-          'warning: clients that discover members, such as Patroni, will switch to https and need certificates',
+          warning(
+            'requested',
+            'clients that discover members, such as Patroni, will switch to https and need certificates',
+          ),
         ]
       : []),
-    ...users.map((user) => `warning: ${clientText(user)}`),
+    ...users.map((user) => warning('requested', clientText(user))),
     ...(closes && users.length === 0
       ? [
           'no application is connected to the http ports that will be closed',
-          'warning: clients that connect only briefly, such as scripts and health checks, are not detected',
+          warning(
+            'unknown',
+            'clients that connect only briefly, such as scripts and health checks, are not detected',
+          ),
         ]
       : []),
   ];
