@@ -203,6 +203,8 @@ function defineTests(mode: 'require' | 'identify', version: EtcdVersion): void {
       '--force',
     );
     expect(await contents(prefix)).toEqual(live);
+    await cluster.must(['data', 'delete', prefix, '--force', ...confirmed]);
+    expect(await contents(prefix)).toEqual({});
   });
 
   test('bad input changes nothing', { tags: 'extended' }, async () => {
