@@ -18,6 +18,7 @@ import { withFileReader } from '@etcd-agent/platform';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { etcdBinaries, rotatingEtcdVersion } from '../support/etcd-binaries.js';
 import { fingerprintDirectory } from '../support/fingerprint.js';
+import { freePorts } from '../support/ports.js';
 import { processesUsingDir } from '../support/process-table.js';
 import {
   describeOutcome,
@@ -30,7 +31,7 @@ import { mountSmallDisk } from '../support/small-disk.js';
 import { waitFor } from '../support/wait.js';
 import { createWorkspace } from '../support/workspace.js';
 import { needs } from '../tools/needs.js';
-import { readerOf } from '../worlds/damage/gateway-etcd.js';
+import { GatewayEtcd, readerOf } from '../worlds/damage/gateway-etcd.js';
 import { damageDatabase, pagesInUse } from '../worlds/damage/page-faults.js';
 import { keysAndLeases, withMember } from '../worlds/damage/stopped-member.js';
 import { fillDatabase, recordVersions } from '../worlds/damage/workload.js';
@@ -336,5 +337,81 @@ describe('a salvage leaves no file', () => {
     const disk = mountSmallDisk(join(createWorkspace('small'), 'disk'), '100m', skip);
     onTestFinished(() => disk.unmount());
     await expectError([young.dataDir], 1, 'not enough disk space', disk.path);
+  });
+});
+
+describe('a directory of etcd 3.4 with the v2 API', () => {
+  const old = etcdBinaries('3.4.23');
+  const inShell = (directory: string, script: string) =>
+    runProgram('sh', ['-ec', `cd "$DIRECTORY"; ${script}`], {
+      env: { DIRECTORY: directory, PATH: `${dirname(old.etcd)}:${process.env.PATH}` },
+    });
+
+  /** etcd starts twice, because a log with two terms counts as complete from its first entry. */
+  async function createDirectory(v2Keys: number, v3Keys: number, snapshotCount = 200): Promise<string> {
+    const etcd = await GatewayEtcd.create(join(createWorkspace('member'), 'data'));
+    etcd.settings = { ETCD_ENABLE_V2: 'true', ETCD_SNAPSHOT_COUNT: String(snapshotCount) };
+    onTestFinished(() => etcd.kill());
+    await etcd.start(old);
+    await etcd.kill();
+    await etcd.start(old);
+    for (const method of ['PUT', 'DELETE']) await fetch(`${etcd.clientURL}/v2/keys/gone`, { method });
+    for (let at = 0; at < v2Keys; at++)
+      await fetch(`${etcd.clientURL}/v2/keys/flannel/${at}?value=x`, { method: 'PUT' });
+    for (let at = 0; at < v3Keys; at++) await etcd.call('kv/put', { key: btoa(`key${at}`) });
+    await etcd.copyDatabase();
+    await etcd.kill();
+    return etcd.dataDir;
+  }
+
+  async function backUp(dataDir: string, options = ''): Promise<string> {
+    const outcome = await inShell(
+      dataDir,
+      `ETCDCTL_API=2 etcdctl backup ${options} --data-dir . --backup-dir ../backup`,
+    );
+    expect(outcome.code, describeOutcome(outcome)).toBe(0);
+    return join(dataDir, '..', 'backup');
+  }
+
+  test('with only v2 keys, is incomplete, and the printed commands export the keys', async () => {
+    const directory = createWorkspace('output');
+    const outcome = await start(directory, [await createDirectory(5, 0), '--etcd', old.etcd]).ended;
+    expect(outcome.code, describeOutcome(outcome)).toBe(3);
+    expect(outcome.stdout).toContain('omits the keys of the v2 API (/flannel/0,');
+    expect(outcome.stdout + outcome.stderr).not.toMatch(/damaged|snapshot restore/);
+    const [client, peer] = await freePorts(2);
+    const [backup, serve, download] = [...outcome.stderr.matchAll(/^next: (.*)$/gm)].map(([, command]) =>
+      command!.replaceAll(':12379', `:${client}`).replaceAll(':12380', `:${peer}`),
+    );
+    const exported = await inShell(
+      directory,
+      [backup, serve, 'trap "kill $!; wait" EXIT', download].join('\n'),
+    );
+    expect(exported.code, describeOutcome(exported)).toBe(0);
+    const { node } = JSON.parse(readFileSync(join(directory, 'v2-keys.json'), 'utf8'));
+    expect(node.nodes[0].nodes).toHaveLength(5);
+  });
+
+  test('with both kinds, keeps the v3 keys, and counts the v2 keys in the raft snapshot and the WAL', async () => {
+    const dataDir = await createDirectory(25, 3, 20);
+    expect(await salvage([dataDir, '--etcd', old.etcd], 3)).toMatchObject({
+      grade: 'incomplete',
+      keys: 3,
+      omittedV2Keys: 25,
+    });
+  });
+
+  test('from etcdctl backup, is refused instead of yielding an empty snapshot', async () => {
+    const backup = await backUp(await createDirectory(2, 3));
+    await expectError([backup, '--etcd', old.etcd], 1, 'it has keys of the v2 API (/flannel/0, /flannel/1)');
+  });
+
+  test('from etcdctl backup --with-v3, yields every key, although its log is renumbered', async () => {
+    const backup = await backUp(await createDirectory(0, 5), '--with-v3');
+    expect(await salvage([backup, '--etcd', old.etcd])).toMatchObject({
+      keys: 5,
+      lost: [],
+      omittedV2Keys: 0,
+    });
   });
 });

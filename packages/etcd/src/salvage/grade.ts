@@ -56,6 +56,13 @@ export function gradeSalvage(plan: SalvagePlan, outcome?: SalvageOutcome): Salva
   return { grade, lost, summary: summaries[grade], caveats };
 }
 
+/** Regrades a result that lacks data which no snapshot can hold. `caveat` is a sentence that names the data. */
+export function withOmission(grade: SalvageGrade, caveat: string): SalvageGrade {
+  const summary =
+    grade.grade === 'incomplete' ? grade.summary : `Incomplete. For the v3 API only: ${grade.summary}`;
+  return { ...grade, grade: 'incomplete', summary, caveats: [...grade.caveats, caveat] };
+}
+
 function gradeOf(hasLoss: boolean, hasChecksum: boolean): SalvageGrade['grade'] {
   if (hasLoss) return 'incomplete';
   return hasChecksum ? 'exact' : 'noDamageFound';

@@ -1,7 +1,7 @@
 /** Recovers etcd's state from damaged data directories. docs/dev/salvage.md describes the method. */
 
 export { countKeys } from './count-keys.js';
-export { gradeSalvage, type SalvageGrade, type SalvageOutcome } from './grade.js';
+export { gradeSalvage, type SalvageGrade, type SalvageOutcome, withOmission } from './grade.js';
 export { matchBase } from './match-base.js';
 export { newestReadableRecord } from './newest-readable.js';
 export { planSalvage, type SalvageDecision, type SalvageRequest } from './plan-salvage.js';
@@ -10,6 +10,12 @@ export { type Fill, type RepairJob, repairTree, type TreeRepair } from './repair
 export type * from './sources.js';
 export { identifiesRecord } from './sources.js';
 export { contradictingWitness } from './stored-records.js';
-export { previousTransaction, type SurveyedDatabase, surveyDatabase } from './survey-database.js';
+export {
+  backupKindOf,
+  previousTransaction,
+  type SurveyedDatabase,
+  surveyDatabase,
+} from './survey-database.js';
 export { isBrokenSegment, type SurveyedWal, surveyWal } from './survey-wal.js';
+export { V2Keys } from './v2-keys.js';
 export { entryChecksum } from './wal-runs.js';

@@ -24,6 +24,23 @@ export async function surveyDatabase(readAt: ReadAt): Promise<SurveyedDatabase> 
   return { ...survey, newest: newest ?? survey.newest };
 }
 
+/**
+ * Recognizes the database that `etcdctl backup` writes. Without `--with-v3`, it has only the log's index, and the WAL next
+ * to it lacks every v3 write. With that option, etcdctl 3.3 and 3.4 drop the member list, and renumber the WAL's entries.
+ */
+export async function backupKindOf(readAt: ReadAt): Promise<'v2Only' | 'renumbered' | undefined> {
+  const read = async (): Promise<'v2Only' | 'renumbered' | undefined> => {
+    const file = await BoltFile.open(readAt);
+    const meta = await file.bucket('meta');
+    const index = meta && (await file.get(meta, 'consistent_index'));
+    if (index === undefined || index.every((byte) => byte === 0)) return undefined;
+    if ((await file.bucket('key')) === undefined)
+      return (await checkDatabase(readAt)).kind === 'unknown' ? 'v2Only' : undefined;
+    return (await file.bucket('members')) === undefined ? 'renumbered' : undefined;
+  };
+  return read().catch(ifDamaged);
+}
+
 async function surveyTransactions(readAt: ReadAt): Promise<SurveyedDatabase> {
   const last = await surveyTransaction(readAt, 'database');
   const readPrevious = last.base === null ? await previousTransaction(readAt).catch(ifDamaged) : undefined;

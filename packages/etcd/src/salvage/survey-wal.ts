@@ -40,11 +40,16 @@ export function isBrokenSegment(name: string): boolean {
 /**
  * Damage never throws, but errors from `files` are propagated.
  * @param broken the directory's files for which `isBrokenSegment` is true
+ * @param onEntry receives each readable entry, in the order of the files
  */
-export async function surveyWal(files: WalFiles, broken: readonly string[] = []): Promise<SurveyedWal> {
+export async function surveyWal(
+  files: WalFiles,
+  broken: readonly string[] = [],
+  onEntry?: (entry: RaftEntry) => void,
+): Promise<SurveyedWal> {
   const originals: OriginalEnd[] = [];
   for (const file of broken) originals.push(await originalEnd(files, file));
-  const surveyor = new WalSurveyor(originals);
+  const surveyor = new WalSurveyor(originals, onEntry);
   for (const file of await files.segments()) {
     const scanner = new WalScanner(files, file);
     await surveyor.addFile(file, scanner);
@@ -79,7 +84,10 @@ class WalSurveyor {
   private droppedAt: number | undefined;
   private previous: ScannedRecord | undefined;
 
-  constructor(private readonly originals: readonly OriginalEnd[]) {
+  constructor(
+    private readonly originals: readonly OriginalEnd[],
+    private readonly onEntry?: (entry: RaftEntry) => void,
+  ) {
     this.knownIndex = Math.max(0, ...originals.map(({ committed }) => committed));
   }
 
@@ -144,6 +152,7 @@ class WalSurveyor {
     this.noteReplacement(entry);
     this.log.addEntry(entry, file, start);
     this.hasDamagedEnd = false;
+    this.onEntry?.(entry);
   }
 
   /** A leader begins its term with an empty entry, so only `--force-new-cluster` replaces a request with a member change. */

@@ -20,6 +20,8 @@ export interface InputDirectory {
   readonly walFiles: readonly string[];
   /** The member's database, and any that it received from a leader but did not install. */
   readonly databases: readonly string[];
+  /** The raft snapshots, which hold the keys of the v2 API. */
+  readonly snapFiles: readonly string[];
   /** The highest raft index in the name of a raft snapshot, or 0. */
   readonly snapIndex: number;
 }
@@ -91,6 +93,10 @@ async function findInputDirectory(typed: string): Promise<InputDirectory> {
     isEmpty: walFiles.length + databases.length === 0,
     walFiles,
     databases,
+    snapFiles: await regularFiles(
+      snap,
+      snapNames.filter((name) => name.endsWith('.snap')),
+    ),
     snapIndex: Math.max(0, ...snapIndexes.map((hex) => Number.parseInt(hex, 16))),
   };
 }
@@ -105,7 +111,7 @@ async function findDatabaseFile(typed: string): Promise<InputDirectory> {
     });
   await refusePackedFile(typed);
   const path = await realpath(typed);
-  return { path, roots: [], isEmpty: false, walFiles: [], databases: [path], snapIndex: 0 };
+  return { path, roots: [], isEmpty: false, walFiles: [], databases: [path], snapFiles: [], snapIndex: 0 };
 }
 
 async function realDirectory(path: string): Promise<string | undefined> {

@@ -1,7 +1,8 @@
 import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { beforeEach, expect, it } from 'vitest';
+import { salvage as core } from '@etcd-agent/etcd';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { silentContext } from '../../../base/context.js';
 import type { Progress } from '../../../base/progress.js';
 import { checkSnapshotFile } from '../../../operations/backup/snapshots/snapshot-file.js';
@@ -54,4 +55,17 @@ it('writes nothing into the input, and nothing short of the requested revision',
   await expect(salvage({ file: join(input, 'out.db') })).rejects.toThrow('inside the input');
   await expect(salvage({ until: 5 })).rejects.toThrow('cannot reach revision 5');
   expect([...readdirSync(input), ...readdirSync(output)]).toEqual(['db']);
+});
+
+it('is incomplete if the input has v2 keys, and does not suggest restoring a snapshot without keys', async () => {
+  const list = vi.spyOn(core.V2Keys.prototype, 'list').mockReturnValue(['/flannel']);
+  onTestFinished(() => list.mockRestore());
+  const { exit, document, table, notes } = await salvage();
+  expect({ exit, document }).toMatchObject({
+    exit: 'degraded',
+    document: { grade: 'incomplete', omittedV2Keys: 1 },
+  });
+  expect(table).toContain('omits the keys of the v2 API (/flannel)');
+  expect(String(notes)).toContain('etcdctl backup');
+  expect(String(notes)).not.toContain('restore');
 });

@@ -12,6 +12,7 @@ import { withScratchDirectory } from '../scratch-directory.js';
 import { findInputDirectories, whileUnused } from './input-directories.js';
 import { publishOutput, resolveOutput } from './output-file.js';
 import { dataVersion, sourcesOf } from './plan/findings.js';
+import { refuseV2Backup } from './plan/refusals.js';
 import { listUnverifiedKeys } from './result-keys.js';
 import { salvageView } from './salvage-view.js';
 import { surveyInputs } from './survey-inputs.js';
@@ -29,6 +30,7 @@ export async function salvageHandler(
       const findings = await progress.phase('Checking the files', (report) =>
         surveyInputs(inputs, flags.base, scratch.directory, report),
       );
+      refuseV2Backup(findings);
       const sources = sourcesOf(findings);
       const program = await findReplayProgram(context, flags.etcd, dataVersion(findings));
       const request = {

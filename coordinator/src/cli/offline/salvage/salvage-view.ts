@@ -6,10 +6,12 @@ import { formatBytes } from '@etcd-agent/protocol';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { CommandView } from '../../../base/view.js';
 import { renderTable } from '../../output/table.js';
 import { dataVersion, type Findings } from './plan/findings.js';
 import { describeBase } from './plan/source-report.js';
+import { describeV2Keys, exportV2KeysAdvice } from './plan/v2-advice.js';
 import type { UnverifiedKeys } from './result-keys.js';
 import type { Salvaged } from './try-plans.js';
 
@@ -26,22 +28,36 @@ interface SavedSalvage extends Salvaged {
 const revisionBump = 1_000_000_000;
 
 export function salvageView(saved: SavedSalvage): CommandView {
-  const grade = salvage.gradeSalvage(saved.plan, saved.result);
-  const isIncomplete = grade.grade === 'incomplete';
-  const recommended = saved.backup?.advantage === undefined ? saved.file : saved.backup.path;
+  const v3Grade = salvage.gradeSalvage(saved.plan, saved.result);
+  const lacksV3Data = v3Grade.grade === 'incomplete';
+  const v2Keys = describeV2Keys(saved.findings);
+  const grade =
+    v2Keys === undefined
+      ? v3Grade
+      : salvage.withOmission(
+          v3Grade,
+          `The snapshot omits the ${v2Keys}. Export them before you replace any data.`,
+        );
+  const isUseless = v2Keys !== undefined && saved.keys === 0 && saved.backup === undefined;
   return {
     document: documentOf(saved, grade),
     table: textOf(saved, grade),
-    exit: isIncomplete ? 'degraded' : 'ok',
+    exit: grade.grade === 'incomplete' ? 'degraded' : 'ok',
     notes: [
-      ...warningsOf(saved, isIncomplete).map((warning) => `warning: ${warning}`),
-      ...(isIncomplete ? [otherSourcesAdvice(saved)] : []),
-      nextStep(`${restoreCommand(recommended, saved)}   # add each member's --name and --initial-* options`),
-      nextStep(
-        `${coordinator()} restore ${shellQuote(recommended)}   # instead, if etcd-agent manages the cluster`,
-      ),
+      ...warningsOf(saved, lacksV3Data),
+      ...(lacksV3Data ? [otherSourcesAdvice(saved)] : []),
+      ...exportV2KeysAdvice(saved.findings).map(nextStep),
+      ...(isUseless ? [] : restoreAdvice(saved).map(nextStep)),
     ],
   };
+}
+
+function restoreAdvice(saved: SavedSalvage): string[] {
+  const recommended = saved.backup?.advantage === undefined ? saved.file : saved.backup.path;
+  return [
+    `${restoreCommand(recommended, saved)}   # add each member's --name and --initial-* options`,
+    `${coordinator()} restore ${shellQuote(recommended)}   # instead, if etcd-agent manages the cluster`,
+  ];
 }
 
 function documentOf(saved: SavedSalvage, grade: salvage.SalvageGrade): CommandView['document'] {
@@ -54,6 +70,7 @@ function documentOf(saved: SavedSalvage, grade: salvage.SalvageGrade): CommandVi
     sha256: result.digest.sha256,
     revision: String(result.revision),
     keys: saved.keys,
+    omittedV2Keys: saved.findings.v2Keys?.length ?? 0,
     unverified: saved.unverified,
     backup:
       backup === undefined
@@ -157,20 +174,25 @@ function otherSourcesAdvice({ backup }: SavedSalvage): string {
   return `Another member's directory or a separate WAL directory (--data-dir), or ${snapshot} (--base), may have the missing data.`;
 }
 
-function warningsOf({ alarms, findings, program }: SavedSalvage, isIncomplete: boolean): string[] {
+function warningsOf({ alarms, findings, program }: SavedSalvage, isIncomplete: boolean): Warning[] {
   const version = dataVersion(findings);
-  const warnings = alarms.map(
-    (alarm) =>
+  const warnings = alarms.map((alarm) =>
+    warning(
+      'existing',
       `the snapshot has an active ${alarm} alarm, which blocks writes; after a restore with etcd's tools, run: etcdctl alarm disarm`,
+    ),
   );
   if (program !== undefined && version === undefined)
     warnings.push(
-      `the data's etcd version is unknown; unless the cluster ran ${minorOf(program.version)}, repeat the salvage with --etcd PATH`,
+      warning(
+        'unknown',
+        `the data's etcd version is unknown; unless the cluster ran ${minorOf(program.version)}, repeat the salvage with --etcd PATH`,
+      ),
     );
   if (program === undefined && isIncomplete) {
     const remedy =
       version !== undefined && minorOf(version) === '3.3' ? '; to apply it, pass etcd 3.4 to --etcd' : '';
-    warnings.push(`this etcd version cannot replay the log${remedy}`);
+    warnings.push(warning('existing', `this etcd version cannot replay the log${remedy}`));
   }
   return warnings;
 }

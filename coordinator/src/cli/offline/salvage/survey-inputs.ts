@@ -1,7 +1,7 @@
 /** Reads every input of a salvage once, to find out which parts are intact. */
 
 import { randomUUID } from 'node:crypto';
-import { stat } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import {
   BoltError,
@@ -21,7 +21,7 @@ import { copyReadablePages, ifBadSector, skippingBadSectors } from './bad-sector
 import { withOutvoted } from './compare-members.js';
 import type { InputDirectory } from './input-directories.js';
 import { requireSpace } from './output-file.js';
-import type { Findings, FoundDatabase, FoundWal } from './plan/findings.js';
+import { alignedWithLog, type Findings, type FoundDatabase, type FoundWal } from './plan/findings.js';
 import { damagedBaseAdvice } from './plan/refusals.js';
 import { settleZeros } from './settle-zeros.js';
 
@@ -36,6 +36,9 @@ export async function surveyInputs(
   const snapshot = base === undefined ? undefined : await surveySnapshot(base, report);
   const wals: FoundWal[] = [];
   const databases: FoundDatabase[] = [];
+  const v2Keys = new salvage.V2Keys();
+  for (const file of directories.flatMap(({ snapFiles }) => snapFiles))
+    await readFile(file).then((bytes) => v2Keys.addSnapFile(bytes), ifBadSector);
   for (const directory of directories) {
     const owner = directory.path;
     for (const name of directory.databases) {
@@ -49,14 +52,24 @@ export async function surveyInputs(
       await surveyWal(
         { owner, name: dirname(first) },
         directory.walFiles.map((path) => basename(path)),
+        v2Keys,
       ),
     );
   }
-  const findings = await settleZeros({ directories, wals, databases, snapshot });
-  return { ...findings, databases: await withOutvoted(findings.databases, report) };
+  const findings = await settleZeros({
+    directories,
+    wals,
+    databases: databases.map((each) => alignedWithLog(each, wals)),
+    snapshot,
+  });
+  return { ...findings, v2Keys: v2Keys.list(), databases: await withOutvoted(findings.databases, report) };
 }
 
-async function surveyWal(source: salvage.SourceName, segments: readonly string[]): Promise<FoundWal> {
+async function surveyWal(
+  source: salvage.SourceName,
+  segments: readonly string[],
+  v2Keys: salvage.V2Keys,
+): Promise<FoundWal> {
   const files: WalFiles = {
     segments: async () => segments,
     async read(segment, offset, bytes) {
@@ -70,7 +83,11 @@ async function surveyWal(source: salvage.SourceName, segments: readonly string[]
     if (metadata.kind === 'ok') memberId = metadata.nodeId;
   }
   const broken = (await linuxFiles.list(source.name)).filter(salvage.isBrokenSegment);
-  return { ...source, ...(await salvage.surveyWal(files, broken)), memberId };
+  return {
+    ...source,
+    ...(await salvage.surveyWal(files, broken, (entry) => v2Keys.addEntry(entry))),
+    memberId,
+  };
 }
 
 async function surveyDatabase(source: salvage.SourceName, scratchDirectory: string): Promise<FoundDatabase> {
@@ -113,6 +130,8 @@ function surveyFile(source: salvage.SourceName, file: string): Promise<FoundData
       unreadableBytes: 0,
       memberIds: backend?.members.map(({ id }) => id) ?? [],
       appliedIndex: Number.isSafeInteger(appliedIndex) ? appliedIndex : 0,
+      isEmpty: appliedIndex === 0 && backend?.revision === '1',
+      backupKind: await salvage.backupKindOf(readAt),
     };
   });
 }

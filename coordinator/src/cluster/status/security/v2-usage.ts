@@ -24,19 +24,20 @@ export async function readV2ApiUsage(
 }
 
 /** Says that the cluster has keys that no snapshot contains, if it serves the v2 API. Needs no quorum. */
-export async function describeV2Keys({
-  state,
-  topology,
-  nodeAddresses,
-}: Cluster): Promise<string | undefined> {
+export async function describeV2Keys(cluster: Cluster): Promise<string | undefined> {
+  const hasKeys = await servesV2Keys(cluster);
+  if (hasKeys === false) return undefined;
+  return `the cluster ${hasKeys ? 'has' : 'may have'} keys in the v2 API, such as those of a Patroni with an etcd: section (see docs/guides/patroni.md#leave-the-v2-api)`;
+}
+
+/** Returns null if the v2 API is enabled, but no member answers. Needs no quorum. */
+export async function servesV2Keys({ state, topology, nodeAddresses }: Cluster): Promise<boolean | null> {
   const version = parseEtcdVersion((await readClusterRecord(state))?.etcdVersion ?? '');
-  if (version === undefined || !servesV2Api(version, topology.etcd.options?.ETCD_ENABLE_V2)) return undefined;
-  const hasKeys = await hasV2Keys(
+  if (version === undefined || !servesV2Api(version, topology.etcd.options?.ETCD_ENABLE_V2)) return false;
+  return hasV2Keys(
     state,
     nodeAddresses.map(({ clientURL }) => clientURL),
   );
-  if (hasKeys === false) return undefined;
-  return `the cluster ${hasKeys ? 'has' : 'may have'} keys in the v2 API, such as those of a Patroni with an etcd: section (see docs/guides/patroni.md#leave-the-v2-api)`;
 }
 
 /** Returns null if no endpoint answers. */

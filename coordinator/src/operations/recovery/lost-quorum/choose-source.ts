@@ -4,6 +4,7 @@ import { salvage } from '@etcd-agent/etcd';
 import { historyIdOf } from '@etcd-agent/protocol';
 import { Failure } from '../../../base/failure.js';
 import { describeUnreadBackups, findUnreadBackups } from '../../../cluster/agents/available-snapshots.js';
+import { servesV2Keys } from '../../../cluster/status/security/v2-usage.js';
 import { type HostSurvey, surveyHosts } from '../../backup/salvage/survey-hosts.js';
 import { linksForNodes } from '../from-snapshot/observe.js';
 import { forecastDiskSpace } from '../from-snapshot/pipeline/working-copies.js';
@@ -42,6 +43,8 @@ export interface RecoverySource {
   readonly warnings: readonly string[];
   /** The nodes whose stored backups could not be read. */
   readonly unreadBackups?: readonly string[];
+  /** Whether the cluster has keys of the v2 API, which no source has. Null if no member can say. */
+  readonly hasV2Keys?: boolean | null;
 }
 
 export async function chooseSource(
@@ -49,9 +52,10 @@ export async function chooseSource(
   disks: RecoveryInputs,
   facts: RestoreFacts,
 ): Promise<RecoverySource> {
-  const [source, unread] = await Promise.all([
+  const [source, unread, hasV2Keys] = await Promise.all([
     chooseReadableSource(context, disks, facts),
     findUnreadBackups(context.cluster.topology, context.connections.links),
+    servesV2Keys(context.cluster),
   ]);
   const others = source.warnings.filter(
     (warning) => !unread.some(({ node, reason }) => warning === `${node}: ${reason}`),
@@ -67,6 +71,7 @@ export async function chooseSource(
     remaining: space?.remaining,
     warnings: [...describeUnreadBackups(unread), ...others, ...(space?.warnings ?? [])],
     unreadBackups: unread.map(({ node }) => node),
+    hasV2Keys,
   };
 }
 

@@ -18,6 +18,10 @@ export interface FoundDatabase extends salvage.SurveyedDatabase, salvage.SourceN
   readonly memberIds: readonly string[];
   /** The last applied entry, even if the file is damaged, or 0. */
   readonly appliedIndex: number;
+  /** Set if it is readable, and no write of the v3 API has reached it. */
+  readonly isEmpty?: boolean;
+  /** Set if `etcdctl backup` wrote it. */
+  readonly backupKind?: 'v2Only' | 'renumbered' | undefined;
 }
 
 export interface Findings {
@@ -30,6 +34,8 @@ export interface Findings {
   readonly databases: readonly FoundDatabase[];
   /** The file of `--base`. */
   readonly snapshot: FoundDatabase | undefined;
+  /** The keys of the v2 API, which no result can have. */
+  readonly v2Keys?: readonly string[];
 }
 
 /** Throws Failure if the directories are from different clusters. */
@@ -51,6 +57,19 @@ export function sourcesOf(findings: Findings): salvage.SalvageSources {
       ...directories.filter(({ path }) => !foreignOwners.includes(path)).map(({ snapIndex }) => snapIndex),
     ),
   };
+}
+
+/**
+ * `etcdctl backup` removes entries from the WAL and renumbers the others, so its database can seem to be ahead of an
+ * intact log. The replay then begins at the entry that wrote the newest record, as for any member's database.
+ */
+export function alignedWithLog(database: FoundDatabase, wals: readonly FoundWal[]): FoundDatabase {
+  const { base, backupKind, owner } = database;
+  const survey = wals.find((wal) => wal.owner === owner)?.survey;
+  const last = survey?.damage.length === 0 ? survey.runs.at(-1)?.last : undefined;
+  if (backupKind !== 'renumbered' || base === null || last === undefined || base.index <= last)
+    return database;
+  return { ...database, base: { ...base, index: last }, appliedIndex: last };
 }
 
 export function allDatabases({ databases, snapshot }: Findings): readonly FoundDatabase[] {

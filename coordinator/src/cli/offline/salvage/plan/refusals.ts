@@ -5,6 +5,7 @@ import { rerunCommandWithOption } from '../../../../base/advice/suggested-comman
 import { Failure } from '../../../../base/failure.js';
 import type { Findings } from './findings.js';
 import type { SourceReport } from './source-report.js';
+import { describeV2Keys, exportV2KeysAdvice } from './v2-advice.js';
 
 const otherBaseAdvice = 'pass another snapshot of this cluster to --base, or omit --base';
 export const damagedBaseAdvice = `${otherBaseAdvice}\nto salvage a damaged file, pass it to --data-dir`;
@@ -44,11 +45,28 @@ export function targetTooLate(until: number, newest: number): Failure {
   });
 }
 
+/** Its WAL lacks the v3 writes without a trace, so a replay would yield an empty snapshot that looks exact. */
+export function refuseV2Backup(findings: Findings): void {
+  const backup = findings.databases.find(({ backupKind }) => backupKind === 'v2Only');
+  if (backup === undefined) return;
+  throw new Failure({
+    exit: 'failed',
+    what: `${backup.owner} has no data of the v3 API, which is all that a snapshot can hold`,
+    where: [`it has ${describeV2Keys(findings) ?? 'no keys of the v2 API either'}`],
+    cause: 'etcdctl backup wrote it without --with-v3',
+    next: [
+      ...exportV2KeysAdvice(findings),
+      "for the v3 keys, pass a member's own data directory to --data-dir, or restore a snapshot",
+    ].join('\n'),
+  });
+}
+
 export function nothingUsable(
   sources: readonly SourceReport[],
   findings: Findings,
   canReplay: boolean,
 ): Failure {
+  const v2Keys = describeV2Keys(findings);
   return new Failure({
     exit: 'failed',
     what: 'nothing can be salvaged: there is no usable database or snapshot that the log continues',
@@ -57,6 +75,7 @@ export function nothingUsable(
       'add the directory of another member with --data-dir DIR',
       `or ${snapshotAdvice(findings)}`,
       ...(canReplay ? [] : ['or pass etcd 3.4 to --etcd, because etcd 3.3 cannot replay the log']),
+      ...(v2Keys === undefined ? [] : [`to export the ${v2Keys}:`, ...exportV2KeysAdvice(findings)]),
     ].join('\n'),
   });
 }

@@ -57,7 +57,7 @@ export function reportSources(
       report(
         each.name,
         each.base?.kind === 'snapshot' ? 'snapshot' : 'database',
-        databaseContents(each),
+        each.isEmpty ? 'empty' : databaseContents(each),
         databaseDamage(each),
       ),
     ),

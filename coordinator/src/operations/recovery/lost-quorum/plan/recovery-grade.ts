@@ -5,14 +5,26 @@ import type { RecoveryGrade } from '../../../../store/state/recovery-files.js';
 import { describeDataLoss } from './data-loss.js';
 import type { QuorumRecoveryPlan, RecoveryPlan } from './plan-recover.js';
 
+interface Omissions {
+  readonly unreadBackups?: readonly string[];
+  /** Null if the v2 API is enabled, but no member can say whether it has keys. */
+  readonly hasV2Keys?: boolean | null;
+}
+
+const v2Caveat =
+  'keys of the v2 API stay only in the quarantined data; see docs/guides/etcd-does-not-start.md#keys-of-the-v2-api.';
+
 export function gradeRecovery(
   plan: RecoveryPlan,
-  { unreadBackups = [] }: { readonly unreadBackups?: readonly string[] } = {},
+  { unreadBackups = [], hasV2Keys = false }: Omissions = {},
 ): RecoveryGrade {
   const hasUnread = unreadBackups.length > 0;
-  const { grade, summary, caveats, lost } = plan.kind === 'salvage' ? plan.grade : gradeSurvivor(plan);
+  const v3Grade = plan.kind === 'salvage' ? plan.grade : gradeSurvivor(plan);
+  const { grade, summary, caveats, lost } = hasV2Keys
+    ? salvage.withOmission(v3Grade, `The ${v2Caveat}`)
+    : v3Grade;
   // `exact` also promises that nothing shows later writes.
-  const isDowngraded = hasUnread && grade === 'exact';
+  const isDowngraded = (hasUnread || hasV2Keys === null) && grade === 'exact';
   return {
     source: plan.kind === 'salvage' ? 'salvage' : 'survivor',
     grade: isDowngraded ? 'noDamageFound' : grade,
@@ -21,6 +33,7 @@ export function gradeRecovery(
       : summary,
     caveats: [
       ...caveats,
+      ...(hasV2Keys === null ? [`Any ${v2Caveat}`] : []),
       ...(hasUnread ? [`Later writes may exist in the unread backups on ${unreadBackups.join(', ')}.`] : []),
     ],
     lost: lost.map(({ unit, first, last }) => ({
@@ -29,7 +42,8 @@ export function gradeRecovery(
       last: last === null ? null : String(last),
     })),
     // Scripts rely on exit code 0 whenever a member survives, even if it lacks the newest writes.
-    isDegraded: grade === 'incomplete' && plan.kind === 'salvage' && !plan.improvesOnSurvivor,
+    isDegraded:
+      hasV2Keys === true || (grade === 'incomplete' && plan.kind === 'salvage' && !plan.improvesOnSurvivor),
   };
 }
 

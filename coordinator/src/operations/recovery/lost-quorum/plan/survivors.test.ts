@@ -115,6 +115,17 @@ test('a survivor that etcd rejects is incomplete', () => {
   });
 });
 
+test('a recovery that omits keys of the v2 API is incomplete, and says where they are', () => {
+  const plan = planOf(node(0, stopped));
+  const caveats = expect.arrayContaining([expect.stringContaining('keys of the v2 API stay only')]);
+  expect(gradeRecovery(plan, { hasV2Keys: true })).toMatchObject({
+    grade: 'incomplete',
+    isDegraded: true,
+    caveats,
+  });
+  expect(gradeRecovery(plan, { hasV2Keys: null })).toMatchObject({ isDegraded: false, caveats });
+});
+
 test('a cluster that has a quorum is not recovered', () => {
   expect(() => requireRecoveryReport('prod', planOf(node(0, { healthy: true })))).toThrow(
     'still has a quorum',
