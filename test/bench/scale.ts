@@ -153,7 +153,7 @@ async function* measureWithArchive(loaded: LoadedCluster, floors: Floors): Async
   await etcdctl(cluster, 'put', '/later', '2');
   const before = String((await etcdctl(cluster, 'del', '--prefix', deletedPrefix)).header.revision - 1);
   if (isSelected('keys')) {
-    const args = ['data', 'restore', deletedPrefix, '--from', 'latest', '--yes'];
+    const args = ['data', 'restore', deletedPrefix, '--with-siblings', '--from', 'latest', '--yes'];
     const restored = await measureCommand(cluster, args, { speed });
     if (!restored.stdout.startsWith('100 keys restored')) throw new Error(restored.stdout);
     yield rowOf('data restore --from', restored, floors.tool);
@@ -211,7 +211,16 @@ async function* measureRoutine(
   await etcdctl(loaded.cluster, 'put', '/later', '1');
   await run(loaded, 'compact', '--yes');
   yield { what: 'restart', seconds: (await run(loaded, 'restart', '--yes')).seconds };
-  const undelete = await run(loaded, 'data', 'restore', deletedPrefix, '--until', before, '--yes');
+  const undelete = await run(
+    loaded,
+    'data',
+    'restore',
+    deletedPrefix,
+    '--with-siblings',
+    '--until',
+    before,
+    '--yes',
+  );
   if (!undelete.stdout.startsWith('100 keys restored')) throw new Error(undelete.stdout);
   yield { what: 'data restore --until', seconds: undelete.seconds, floorSeconds: tool, ratioMax: 2 };
 }

@@ -175,6 +175,7 @@ test('an object is skipped unless its CRD and its namespace can hold it', async 
   expect((await plan(database, crdOf('v2'))).of('db').reason).toBe('its CRD lacks version v1');
   expect((await plan(database, crdOf('v1', 'Cluster'))).of('db').reason).toBe('its CRD has another scope');
   expect((await plan(database, {}, dbs)).prerequisites).toEqual([shop]);
+  expect((await plan(database, {}, dbs)).blocked.map(({ name }) => name)).toEqual(['db']);
   expect((await plan({ 'b.io/xs/shop/x': storedObject('X/x') })).of('x').reason).toBe(
     'crd xs.b.io is missing',
   );

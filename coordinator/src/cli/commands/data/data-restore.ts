@@ -159,7 +159,7 @@ function differenceText(
     : `in ${describeRestoreSource(request)}${'file' in source && !until ? ` (revision ${sourceRevision})` : ''}`;
   const listed = states.filter((state) => listsAllKeys && counts[state] > 0);
   return [
-    ...(until?.at ? [formatPointInTime(until)] : []),
+    ...(until?.at || until?.warnings?.length ? [formatPointInTime(until)] : []),
     `Keys${selectedKeysText(request)} ${selection}, compared with the cluster at revision ${revision}:`,
     renderTable(head, rows),
     ...listed.map((state) => `\n${labels[state].join(', ')}:\n  ${samples[state].join('\n  ')}`),

@@ -76,7 +76,7 @@ export function objectRestorePlanText(selection: ObjectSelection, plan: Plan, li
     ? `, just before its deletion${deletion.at ? ` at ${localTimeText(deletion.at)}` : ''}`
     : '';
   return [
-    ...(until?.at ? [formatPointInTime(until)] : []),
+    ...(until?.at || until?.warnings?.length ? [formatPointInTime(until)] : []),
     ...rootLines(selection, listsAll),
     target.kind === 'objects'
       ? `Objects of ${describeTarget(target)}, each from just before its deletion:`

@@ -31,7 +31,7 @@ export async function readEarlierKey(
     { prefix: key },
     async (resolved) => {
       const { source, until } = resolved;
-      if (until?.at) context.terminal.show(formatPointInTime(until));
+      if (until?.at || until?.warnings?.length) context.terminal.show(formatPointInTime(until));
       const found =
         'file' in source
           ? await readFromSnapshot(source.path, range)
