@@ -109,7 +109,7 @@ describe.runIf(needs('root'))('the snapshot schedule', () => {
     const [older, newer] = verified();
     writeFileSync(join(dir, newer.name.replace(/db$/, 'json')), '{');
     expect((await cluster.coordinator(['snapshot', 'list'])).stderr).toContain(`${newer.name} is not listed`);
-    const { stderr } = await cluster.coordinator([
+    const { stderr, code } = await cluster.coordinator([
       'data',
       'restore',
       '/app/',
@@ -117,7 +117,8 @@ describe.runIf(needs('root'))('the snapshot schedule', () => {
       'latest',
       '--dry-run',
     ]);
-    expect(stderr).toContain(`latest is etcd0:${older.name}`);
-    expect(stderr).toContain(`latest skips the newer etcd0:${newer.name}`);
+    expect(code).toBe(6);
+    expect(stderr).toContain(`etcd0:${newer.name}: its metadata is damaged`);
+    expect(stderr).toContain(`--from etcd0:${older.name}`);
   });
 });

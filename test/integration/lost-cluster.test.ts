@@ -202,7 +202,7 @@ describe.runIf(needs('s3'))('a rebuild from the bucket', () => {
     test("without a log, the newest snapshot is restored, and the agents never get the operator's credentials", async () => {
       for (const name of ['s3.ini', 's3-ca.pem']) rmSync(inDir(name));
       const outcome = await rebuild([...confirmed, '-o', 'json']);
-      expectExit(outcome, 0, 'which no archived log continues', /warning: \S+s3.ini .* does not exist/);
+      expectExit(outcome, 3, 'which no archived log continues', /warning: \S+s3.ini .* does not exist/);
       expect(JSON.parse(outcome.stdout)).toMatchObject({
         outcome: 'done',
         recoveryPoint: { snapshot: `s3:${newest}`, replaysLog: false },
@@ -221,7 +221,7 @@ describe.runIf(needs('s3'))('a rebuild from the bucket', () => {
 
     test('another run keeps the new writes, also without the state directory or while the host is stopped', async () => {
       expectExit(await cluster.etcdctl(['put', 'key', 'after the rebuild']), 0);
-      expectExit(await rebuild(confirmed), 0, 'nothing was changed');
+      expectExit(await rebuild(confirmed), 3, 'nothing was changed', 's3.ini');
       expectExit(await rebuild(['--until', '2', ...confirmed]), 6, /already rebuilt from revision \d/);
       expectExit(await rebuild(confirmed, inDir('absent')), 6, 'still responds');
       expect(await storedValue()).toBe('after the rebuild');

@@ -69,15 +69,20 @@ test('check notes a missing failsafe_mode, and exits with 0', async () => {
 });
 
 test('snapshot save and restore warn about v2 keys, and only if there are any', async () => {
-  const outputs = async (file: string) => [
-    (await world.cluster.must(['snapshot', 'save', `${world.file}.${file}`])).stderr,
+  const save = async (file: string, code: number) => {
+    const outcome = await world.cluster.coordinator(['snapshot', 'save', `${world.file}.${file}`]);
+    expectExit(outcome, code);
+    return outcome.stderr;
+  };
+  const outputs = async (file: string, saveCode: number) => [
+    await save(file, saveCode),
     await world.cluster
       .must(['restore', world.file, '--dry-run'])
       .then(({ stdout, stderr }) => stdout + stderr),
   ];
-  expect((await outputs('before')).join()).not.toContain('v2');
+  expect((await outputs('before', 0)).join()).not.toContain('v2');
   expect(await requestV2(world.cluster, world.nodes[0]!, 'PUT', 'service/old/leader')).toBe(201);
-  expect(await outputs('after')).toEqual([
+  expect(await outputs('after', 3)).toEqual([
     expect.stringMatching(/has keys in the v2 API.*the snapshot omits them/),
     expect.stringMatching(/has keys in the v2 API.*DELETED/),
   ]);

@@ -281,7 +281,7 @@ test.runIf(needs('root'))(
   },
 );
 
-test('verify accepts the name of a stored snapshot, but prefers a local file', async () => {
+test('verify accepts the name of a stored snapshot, and refuses latest if a local file has that name', async () => {
   for (const name of [stored.name, 'latest'])
     expect(await json(['snapshot', 'verify', name])).toMatchObject({
       path: `etcd0:${stored.name}`,
@@ -289,7 +289,12 @@ test('verify accepts the name of a stored snapshot, but prefers a local file', a
     });
   expectExit(await cluster.coordinator(['snapshot', 'verify', 'absent.snapshot.db']), 2);
   writeFileSync(join(target, 'latest'), 'not a snapshot');
-  expectExit(await cluster.coordinator(['snapshot', 'verify', 'latest'], { cwd: target }), 1);
+  expectExit(
+    await cluster.coordinator(['snapshot', 'verify', 'latest'], { cwd: target }),
+    6,
+    'verify ./latest',
+  );
+  expectExit(await cluster.coordinator(['snapshot', 'verify', './latest'], { cwd: target }), 1);
 });
 
 test('fetch works while etcd hangs, and restore latest brings the data back', async () => {

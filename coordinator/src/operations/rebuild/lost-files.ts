@@ -1,10 +1,12 @@
 /** Replaces the files that the topology names on the coordinator host, which no state backup contains. */
+
 import { existsSync } from 'node:fs';
 import { access, constants, mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { linuxFiles } from '@etcd-agent/platform';
 import { suggestedApplyCommand } from '../../base/advice/apply-commands.js';
 import { rerunAdvice } from '../../base/advice/retry.js';
+import { type Warning, warning } from '../../base/advice/warning.js';
 import { Failure } from '../../base/failure.js';
 import type { Cluster } from '../../cluster/record/open-cluster.js';
 import { readSmallFile } from '../../cluster/secrets/referenced-files.js';
@@ -21,19 +23,23 @@ export async function observeLostFiles(
 ): Promise<Pick<LostClusterFacts, 'files' | 'etcdFile' | 'warnings'>> {
   const available = await replacements(cluster, request);
   const files = new Set<ReplacementFile>();
-  const warnings: string[] = [];
+  const warnings: Warning[] = [];
   for (const { key, path } of missingCoordinatorFiles(cluster)) {
-    const what = `${path} (${key}) does not exist on this host`;
     if (key.startsWith('pki.'))
-      throw new Failure({ exit: 'refused', what, next: `install the signer, then ${rerunAdvice}` });
+      throw new Failure({
+        exit: 'refused',
+        what: `${path} (${key}) does not exist on this host`,
+        next: `install the signer, then ${rerunAdvice}`,
+      });
     const replacement = available.find((each) => each.path === path);
     if (replacement !== undefined && (await canCreate(path))) files.add(replacement);
-    else
-      warnings.push(
-        `warning: ${what}; ${key.startsWith('webhook.') ? 'alerts' : 'backups'} fail until you create it and run ${suggestedApplyCommand()}`,
-      );
+    else warnings.push(warning('emergency', describeMissingFile({ key, path })));
   }
   return { files: [...files], warnings, etcdFile: await findEtcdFile(cluster, request.file) };
+}
+
+export function describeMissingFile({ key, path }: { readonly key: string; readonly path: string }): string {
+  return `${path} (${key}) does not exist on this host; ${key.startsWith('webhook.') ? 'alerts' : 'backups'} fail until you create it and run ${suggestedApplyCommand()}`;
 }
 
 /** Never overwrites a file. */

@@ -4,6 +4,7 @@
  */
 
 import { refusalAdvice } from '../../base/advice/refusals.js';
+import { warning } from '../../base/advice/warning.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { withAgents } from '../../cluster/agents/query-agents.js';
@@ -116,8 +117,10 @@ async function observeLost(
     point,
     warnings: [
       ...dataWarnings,
-      ...doubts.map((warning) => `warning: ${warning}`),
-      ...reading.warnings.map(({ where, path, message }) => `warning: ${where}: ${path} ${message}`),
+      ...doubts,
+      ...reading.warnings.map(({ where, path, message }) =>
+        warning('emergency', `${where}: ${path} ${message}`),
+      ),
       ...warnings,
     ],
     preview: cluster,

@@ -3,6 +3,7 @@
 import { formatKey, scanSnapshot } from '@etcd-agent/etcd';
 import { rerunAdvice } from '../../base/advice/retry.js';
 import { rerunCommandWithOption } from '../../base/advice/suggested-commands.js';
+import type { Warning } from '../../base/advice/warning.js';
 import { type CommandContext, silentContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import type { Cluster } from '../../cluster/record/open-cluster.js';
@@ -33,7 +34,7 @@ import type { RebuildRequest } from './request.js';
 interface FoundPoint {
   readonly point: RecoveryPoint;
   /** Doubts about the history or the point. */
-  readonly doubts: readonly string[];
+  readonly doubts: readonly Warning[];
   /** Downloads, decrypts and verifies every object that the restore needs. Returns the warnings about its data. */
   verify(): Promise<string[]>;
 }

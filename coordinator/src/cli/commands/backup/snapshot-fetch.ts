@@ -1,9 +1,9 @@
 /** `coordinator snapshot fetch`: copies the newest scheduled snapshot from the agents to a local directory. */
-import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
+import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { ageText } from '../../../base/durations.js';
-import type { CommandView } from '../../../base/view.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
 import { failedAgentNotes, failedAgentsDocument } from '../../../cluster/agents/query-agents.js';
 import {
   type FetchedSnapshot,
@@ -20,8 +20,7 @@ export async function snapshotFetchHandler(
   const { snapshot, silent, ...outcome } = fetched;
   const { link, name, at, ageMs, bytes, sha256 } = snapshot;
   const node = link.nodeAddress.name;
-  const warnings = warningsOf(fetched);
-  return {
+  const view: CommandView = {
     document: {
       kind: 'SnapshotFetch',
       ...{ node, name, at, ageMs, bytes, sha256 },
@@ -32,33 +31,29 @@ export async function snapshotFetchHandler(
       `${outcome.copied ? 'fetched' : 'already fetched:'} ${outcome.file} (taken ${ageText(ageMs)} ago on ${node})`,
       ...outcome.pruned.map((path) => `pruned ${path}`),
     ].join('\n'),
-    exit: warnings.length === 0 ? 'ok' : 'degraded',
-    notes: warnings,
+    exit: silent.length === 0 ? 'ok' : 'degraded',
+    notes: [
+      ...failedAgentNotes(silent, 'may have a newer snapshot'),
+      ...(outcome.overdue ? [nextStep(refusalAdvice.snapshotsOverdue().next)] : []),
+      ...(outcome.every === null ? [nextStep(refusalAdvice.snapshotsNotScheduled().next)] : []),
+    ],
   };
+  return withUnmet(view, shortcomingsOf(fetched));
 }
 
-function warningsOf({
+function shortcomingsOf({
   snapshot,
   every,
   overdue,
   predatesRestore,
   damaged,
   skipped,
-  silent,
-}: FetchedSnapshot): OutputNote[] {
+}: FetchedSnapshot): string[] {
   return [
-    ...damaged.map((path) => `warning: a local copy was damaged and has been moved to ${path}`),
-    ...skipped.map(({ node, name, why }) => `warning: skipped ${node}:${name}: ${why}`),
-    ...failedAgentNotes(silent, 'may have a newer snapshot'),
-    ...(predatesRestore ? [`warning: this snapshot ${predatesRestoreText}`] : []),
-    ...(overdue
-      ? [
-          `warning: this snapshot is ${ageText(snapshot.ageMs)} old, but the interval is ${every}`,
-          nextStep(refusalAdvice.snapshotsOverdue().next),
-        ]
-      : []),
-    ...(every === null
-      ? ['warning: the agents no longer take snapshots', nextStep(refusalAdvice.snapshotsNotScheduled().next)]
-      : []),
+    ...damaged.map((path) => `a local copy was damaged and has been moved to ${path}`),
+    ...skipped.map(({ node, name, why }) => `skipped ${node}:${name}: ${why}`),
+    ...(predatesRestore ? [`this snapshot ${predatesRestoreText}`] : []),
+    ...(overdue ? [`this snapshot is ${ageText(snapshot.ageMs)} old, but the interval is ${every}`] : []),
+    ...(every === null ? ['the agents no longer take snapshots'] : []),
   ];
 }

@@ -3,6 +3,7 @@
 import { describeDefect } from '@etcd-agent/protocol';
 import { nextStep, type OutputNote, withNextStep } from '../../../base/advice/next-step.js';
 import { coordinator, rerunCommand } from '../../../base/advice/suggested-commands.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { localTimeText } from '../../../base/point-in-time.js';
@@ -92,14 +93,17 @@ export async function snapshotListHandler(
       ...failedAgentNotes(unreachable, 'could not be queried'),
       ...bucketNotes(bucket),
       ...onNodes.flatMap(({ where, name, defect }) =>
-        defect === null ? [] : [`warning: ${where}:${name} ${describeDefect(defect)}`],
+        defect === null ? [] : [warning('existing', `${where}:${name} ${describeDefect(defect)}`)],
       ),
       ...responded.flatMap(({ nodeAddress, value }) =>
-        value.withoutMetadata.map(
-          (name) => `warning: ${nodeAddress.name}:${name} is not listed: ${noMetadataText(value.directory)}`,
+        value.withoutMetadata.map((name) =>
+          warning(
+            'existing',
+            `${nodeAddress.name}:${name} is not listed: ${noMetadataText(value.directory)}`,
+          ),
         ),
       ),
-      ...problems.map((problem) => `warning: the recoverable ranges are incomplete: ${problem}`),
+      ...problems.map((problem) => warning('unknown', `the recoverable ranges are incomplete: ${problem}`)),
       ...(here.length + onNodes.length + inBucket.length === 0 && unreachable.length === 0
         ? [withNextStep('no snapshots found', `${coordinator()} snapshot save`)]
         : []),
@@ -146,5 +150,5 @@ function bucketDocument(bucket: BucketOverview) {
 function bucketNotes(bucket: BucketOverview | undefined): OutputNote[] {
   if (bucket?.kind !== 'failed') return [];
   const { what, cause, next } = bucket.failure.parts;
-  return [`warning: ${what}`, ...(cause ? [`cause: ${cause}`] : []), ...(next ? [nextStep(next)] : [])];
+  return [warning('unknown', what), ...(cause ? [`cause: ${cause}`] : []), ...(next ? [nextStep(next)] : [])];
 }

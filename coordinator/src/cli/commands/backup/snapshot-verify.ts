@@ -1,5 +1,7 @@
 /** `coordinator snapshot verify`: checks a snapshot by running a test restore on an agent. */
+
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { Progress } from '../../../base/progress.js';
 import type { CommandView } from '../../../base/view.js';
@@ -67,12 +69,18 @@ async function verifyFile(
       ...(unlisted === undefined
         ? []
         : [
-            `warning: the test restore succeeded but will not appear in ${coordinator()} snapshot list: ${unlisted}`,
+            warning(
+              'harmless',
+              `the test restore succeeded but will not appear in ${coordinator()} snapshot list: ${unlisted}`,
+            ),
           ]),
       ...(isFromThisCluster
         ? []
         : [
-            `warning: the snapshot is from another cluster (${backend.members.map(({ name, peerURLs }) => `${name} ${peerURLs.join(',')}`).join('; ')})`,
+            warning(
+              'existing',
+              `the snapshot is from another cluster (${backend.members.map(({ name, peerURLs }) => `${name} ${peerURLs.join(',')}`).join('; ')})`,
+            ),
           ]),
       ...checksumWarnings(tried),
     ],
@@ -84,10 +92,13 @@ export function fileDocument({ backend, ...file }: SnapshotFile): NonNullable<Co
   return { kind: 'SnapshotVerification', ...file, members, clusterVersion };
 }
 
-export function checksumWarnings({ seal }: SnapshotFile): string[] {
+export function checksumWarnings({ seal }: SnapshotFile): Warning[] {
   if (seal === 'right') return [];
   return [
-    "warning: this is a copy of a member's db file: it has no checksum and lacks the latest WAL entries",
+    warning(
+      'existing',
+      "this is a copy of a member's db file: it has no checksum and lacks the latest WAL entries",
+    ),
   ];
 }
 

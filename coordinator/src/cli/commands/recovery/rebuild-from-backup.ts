@@ -13,7 +13,7 @@ import type { CommandContext } from '../../../base/context.js';
 import { ageText } from '../../../base/durations.js';
 import { Failure } from '../../../base/failure.js';
 import { localTimeText } from '../../../base/point-in-time.js';
-import type { CommandView } from '../../../base/view.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { pinUntilOption } from '../../../operations/backup/history/point-in-time.js';
@@ -22,6 +22,7 @@ import {
   executeRebuildStage,
   type RebuildRestoreResult,
 } from '../../../operations/rebuild/execute-rebuild.js';
+import { describeMissingFile } from '../../../operations/rebuild/lost-files.js';
 import { observeRebuild } from '../../../operations/rebuild/observe-rebuild.js';
 import {
   planRebuild,
@@ -32,6 +33,7 @@ import {
 import { refuseChangedRecoveryPoint } from '../../../operations/rebuild/recovery-point.js';
 import type { RebuildRequest } from '../../../operations/rebuild/request.js';
 import { patroniResumeNotes } from '../../../operations/recovery/locks/plan/lock-report.js';
+import { missingCoordinatorFiles } from '../../../operations/recovery/lost-hosts/rebuild-change.js';
 import { runStages, type StagedOutcome } from '../../../operations/runner/run-stages.js';
 import { readPackageFiles } from '../../../operations/setup/install-agent/package-files.js';
 import { checkedSshOptions } from '../../../operations/setup/install-agent/targets.js';
@@ -72,7 +74,12 @@ export async function rebuildFromBackupHandler(
   );
   // The previous run may have been interrupted before it uploaded the state.
   if (outcome.kind === 'nothingToDo') await backUpChangedState(context);
-  return rebuildView(stateDir, request, outcome, restored);
+  const view = await rebuildView(stateDir, request, outcome, restored);
+  if (outcome.kind === 'failed' || outcome.done < outcome.plan.stages.length) return view;
+  const unmet = missingCoordinatorFiles(await openCluster(stateDir)).map(describeMissingFile);
+  // The plan's warnings are repeated in the notes, and include these.
+  const notes = (view.notes ?? []).filter((note) => !unmet.some((text) => String(note).endsWith(text)));
+  return withUnmet({ ...view, notes }, unmet);
 }
 
 async function requestOf(flags: CliOptions<'rebuild'>): Promise<RebuildRequest> {

@@ -1,8 +1,10 @@
 /** `coordinator rebuild`: prepares the state directory for restoring a lost cluster on new hosts. */
+
 import { existsSync } from 'node:fs';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -34,8 +36,8 @@ export async function rebuildHandler(
     notes: [
       ...(outcome.kind === 'done' ? [`the previous state is kept in ${outcome.result}`] : []),
       refusalAdvice.undoRebuild().next,
-      ...missing.map(
-        ({ key, path }) => `warning: ${path} does not exist on this host; create it, or change ${key}`,
+      ...missing.map(({ key, path }) =>
+        warning('existing', `${path} does not exist on this host; create it, or change ${key}`),
       ),
       `to change addresses or paths: ${coordinator()} topology > cluster.yaml, edit the file, then ${coordinator()} apply -f cluster.yaml`,
       ...rebuildSteps(cluster),

@@ -70,7 +70,7 @@ export function recoveryPlanText(cluster: string, plan: RecoveryPlan, source: Re
   const { preview } = source;
   const review =
     'unreadable' in preview
-      ? [`warning: ${unreviewedWarning(preview.unreadable)}`]
+      ? [warning('emergency', unreviewedWarning(preview.unreadable))]
       : formatReview(preview.reviewed.findings);
   const { candidates, takePart, givenUp } = plan;
   const { summary, caveats } = gradeRecovery(plan, source);
@@ -80,7 +80,7 @@ export function recoveryPlanText(cluster: string, plan: RecoveryPlan, source: Re
     ...(plan.kind === 'salvage' ? salvageChoice(cluster, plan, source) : survivorChoice(cluster, plan)),
     ...[summary, ...caveats, ...warnings(plan)].map((sentence) => `  - ${sentence}`),
     ...(source.remaining === undefined ? [] : [`  ${source.remaining}`]),
-    ...source.warnings.map((warning) => `  warning: ${warning}`),
+    ...source.warnings.map((line) => `  ${line}`),
     ...review.map((line) => `  ${line}`),
     '',
     'Steps:',

@@ -6,6 +6,7 @@
 import { ignoreErrors } from '@etcd-agent/platform';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
+import { warningText } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
@@ -47,7 +48,7 @@ export async function recoverHandler(
   const { name } = cluster.topology;
   if (!('takePart' in plan)) {
     const { notes = [], ...view } = recoveryRefusedView(name, plan, await findCauses(context, cluster));
-    return { ...view, notes: [...source.warnings.map((warning) => `warning: ${warning}`), ...notes] };
+    return { ...view, notes: [...source.warnings, ...notes] };
   }
   if (outcome.kind !== 'done') {
     const review = recoveryReviewDocument(source.preview);
@@ -56,7 +57,7 @@ export async function recoverHandler(
         ...recoveryDocument(name, plan),
         ...review,
         ...(plan.kind === 'salvage' && { sources: sourceRows(source) }),
-        warnings: [...review.warnings, ...source.warnings],
+        warnings: [...review.warnings, ...source.warnings.map(warningText)],
         steps,
       },
       table: recoveryPlanText(name, plan, source),

@@ -6,6 +6,7 @@ import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { restoreCopiesAdvice } from '../../../base/advice/salvage-copies.js';
 import { coordinator, rerunCommand } from '../../../base/advice/suggested-commands.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandView } from '../../../base/view.js';
 import type { ClusterProblem } from '../../../cluster/status/findings/problem-ids.js';
 import { losesWrites } from '../../../cluster/status/step-risks.js';
@@ -70,7 +71,10 @@ function describeRefusal(cluster: string, plan: Exclude<RecoveryReport, Recovery
           nextStep(
             survivorsUnreachableAdvice({ nodes: plan.missing, enough: plan.enough, slow: slowNodes(plan) }),
           ),
-          'warning: if the hosts passed to --without can still reach each other, they may keep acknowledging writes, which will be lost; make sure that they are powered off',
+          warning(
+            'unknown',
+            'if the hosts passed to --without can still reach each other, they may keep acknowledging writes, which will be lost; make sure that they are powered off',
+          ),
         ],
       };
     case 'noData':

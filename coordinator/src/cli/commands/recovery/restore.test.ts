@@ -121,13 +121,15 @@ describe('on a running cluster with a scheduled snapshot', () => {
       terminal.show = (line) => void shown.push(line);
     });
 
-    it.each([
-      ['using the file ./latest', undefined],
-      ['ignoring the file ./latest', { kind: 'end', typed: 'end' }],
-    ] as const)('warns that it is %s', async (warning, until) => {
+    it('refuses to guess between that file and the newest backup', async () => {
       await fake.cluster.state.write('not a snapshot', 'latest');
-      await expect(restore({ snapshot: 'latest', until })).rejects.toThrow();
-      expect(shown.join()).toContain(warning);
+      await expect(restore({ snapshot: 'latest' })).rejects.toThrow('latest is ambiguous');
+    });
+
+    it('warns that a replay ignores the file', async () => {
+      await fake.cluster.state.write('not a snapshot', 'latest');
+      await expect(restore({ snapshot: 'latest', until: { kind: 'end', typed: 'end' } })).rejects.toThrow();
+      expect(shown.join()).toContain('ignoring the file ./latest');
     });
 
     it('ignores a directory', async () => {

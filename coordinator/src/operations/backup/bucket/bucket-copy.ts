@@ -1,7 +1,9 @@
 /** Reads the bucket's newest state backup with the state directory's own credentials and key. */
+
 import type { Bucket } from '@etcd-agent/offsite';
 import { isOffsiteError } from '@etcd-agent/offsite/formats';
 import type { StateVersion } from '@etcd-agent/protocol';
+import { warning } from '../../../base/advice/warning.js';
 import { showNotice } from '../../../base/notices.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { readS3Credentials, readS3Destination } from '../../../cluster/secrets/s3-access.js';
@@ -65,7 +67,7 @@ export async function tryReadBucketCopy(cluster: Cluster): Promise<BucketCopy[]>
     const found = await readBucketCopy(cluster, connect());
     return found === undefined ? [] : [found];
   } catch (error) {
-    showNotice(`warning: cannot read the state backup in the bucket: ${(error as Error).message}`);
+    showNotice(warning('unknown', `cannot read the state backup in the bucket: ${(error as Error).message}`));
     return [];
   }
 }

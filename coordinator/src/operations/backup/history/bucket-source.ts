@@ -1,4 +1,5 @@
 /** Selects the snapshot and the segments in the bucket that lead to a point in time. */
+
 import {
   resolveTimeToRevision,
   type SegmentName,
@@ -10,6 +11,7 @@ import type { RemoteSnapshot } from '@etcd-agent/offsite';
 import { formatDuration } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import { Failure } from '../../../base/failure.js';
 import { localTimeText } from '../../../base/point-in-time.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -44,15 +46,17 @@ import {
 
 /** If no segment reached the bucket sooner than this after its last sample, the uploader's clock may be behind. */
 const uploadMsMax = 60_000;
-const forkWarning =
-  'the log in the bucket has forked, because the cluster once lost committed writes; they are not restored';
+const forkWarning = warning(
+  'existing',
+  'the log in the bucket has forked, because the cluster once lost committed writes; they are not restored',
+);
 
 export interface ReplaySource {
   readonly base: BucketBaseSnapshot;
   readonly chain: readonly RemoteLogSegment[];
   readonly point: RecoveryTarget;
   /** Doubts about the history or the point, which the plan must show. */
-  readonly warnings?: readonly string[];
+  readonly warnings?: readonly Warning[];
 }
 
 export type LogSegmentReader = (
@@ -241,7 +245,7 @@ async function clockWarnings(
   snapshot: RemoteSnapshot,
   read: LogSegmentReader,
   atMs: number,
-): Promise<string[]> {
+): Promise<Warning[]> {
   const { base, chain, point } = source;
   const { target, resolvedMs = atMs } = point;
   const uploads = [{ ...snapshot, atMs: Date.parse(base.from.at) }, ...chain].map((each) => ({
@@ -262,6 +266,9 @@ async function clockWarnings(
       ? 'use a time that much earlier'
       : commandWithUntil(safeRevision, 'was in the bucket by then');
   return [
-    `if the uploading host's clock was behind, this state may include writes from up to ${Math.ceil(lateMsMax / 1_000)} s after ${localTimeText(atMs)}; to exclude them: ${advice}`,
+    warning(
+      'unknown',
+      `if the uploading host's clock was behind, this state may include writes from up to ${Math.ceil(lateMsMax / 1_000)} s after ${localTimeText(atMs)}; to exclude them: ${advice}`,
+    ),
   ];
 }

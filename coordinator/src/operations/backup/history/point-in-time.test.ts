@@ -60,6 +60,14 @@ describe("from the hosts' archives", () => {
     await expect(replay({ until: untilRevision(10) })).rejects.toThrow('after the end');
   });
 
+  it('refuses an end that a snapshot has passed since archiving was disabled', async () => {
+    addRange(nodes[0], 1, 5);
+    const name = 'c1-20200102T000000Z-rev6.snapshot.db';
+    nodes[1].store('newer', { name, origin: 'scheduled', verified: {} as never });
+    await expect(replay()).rejects.toThrow(`ends at revision 5, but etcd1:${name} reaches 6`);
+    expect(await replay({ until: untilRevision(5) })).toBe('etcd0:a.snapshot.db to 5');
+  });
+
   it('uses another history only if its snapshot is named or given as a file', async () => {
     const { sha256 } = nodes[1].store(snapshotBytes);
     addRange(nodes[0], 1, 5);
@@ -133,6 +141,21 @@ describe('from the bucket', () => {
   it('is the fallback only if no source is named', async () => {
     expect(await replayWithKey()).toBe(`s3:${log.base} to 3`);
     await expect(replayWithKey('latest')).rejects.toThrow('no reachable agent');
+  });
+
+  it("replaces the reachable hosts' log if that ends earlier", async () => {
+    const { topology } = log.cluster;
+    log.cluster = {
+      ...log.cluster,
+      topology: { ...topology, snapshots: { ...topology.snapshots!, continuous: true } },
+    };
+    nodes[2].isAgentUp = false;
+    addRange(nodes[0], 1, 2);
+    await expect(replay()).rejects.toThrow('ends at revision 2, but the log in the bucket reaches 3');
+    expect(await replay({ until: untilRevision(2) })).toBe('etcd0:a.snapshot.db to 2');
+    expect(await replayWithKey()).toMatch(`s3:${log.base} to `);
+    addRange(nodes[0], 1, 3);
+    expect(await replayWithKey()).toBe('etcd0:a.snapshot.db to 3');
   });
 
   it('replays only a verified base, and deletes it from the hosts', async () => {

@@ -2,6 +2,7 @@
 
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import { pinRerunArgument, pinRerunOption } from '../../../base/advice/suggested-commands.js';
+import { warning, warningText } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { logPositionToPointInTime } from '../../../base/log-position.js';
@@ -13,6 +14,7 @@ import { isLocalFile } from '../snapshots/sources/resolve-snapshot.js';
 import type { SnapshotSource } from '../snapshots/sources/snapshot-source.js';
 import { withTemporarySnapshot } from '../snapshots/sources/snapshot-source.js';
 import { type PointInTimeRequest, withAdvice } from './failures.js';
+import { findNewestBackup, refuseOutdatedReplay } from './newest-backup.js';
 import type { RecoveryTarget } from './plan/recovery-windows.js';
 import type { ReplayedSnapshot } from './replay-combined-log.js';
 import { replayFromBucket } from './replay-from-bucket.js';
@@ -77,7 +79,7 @@ export function withPointInTimeSource<T>(
     const until = {
       ...toResolvedPointInTime(request.until, revision, point),
       ...(uncommitted > 0 && { uncommitted }),
-      ...(warnings.length > 0 && { warnings }),
+      ...(warnings.length > 0 && { warnings: warnings.map(warningText) }),
     };
     return use({ name, sha256: snapshot.sha256, host, withFile }, until);
   });
@@ -131,7 +133,8 @@ export function formatPointInTime({ requested, revision, at, warnings = [] }: Re
     at === null
       ? `the target is revision ${revision}`
       : `--until ${requested} is revision ${revision}, the state at ${localTimeText(at)}`;
-  return [...warnings.map((line) => `warning: ${line}`), target].join('\n  ');
+  // The replay has classified these already, but JSON needs the bare text.
+  return [...warnings.map((text) => warning('existing', text)), target].join('\n  ');
 }
 
 async function replay(
@@ -147,22 +150,26 @@ async function replay(
   );
   if (argument !== undefined && parsed.kind !== 'file' && (await isLocalFile(argument)))
     context.terminal.show(
-      `warning: ignoring the file ./${argument}, because a replay starts from a snapshot on a host or in the bucket`,
+      warning(
+        'harmless',
+        `ignoring the file ./${argument}, because a replay starts from a snapshot on a host or in the bucket`,
+      ),
     );
   if (parsed.kind === 'bucket') return replayFromBucket(context, cluster, connections, request, parsed.name);
   const hasBucket = argument === undefined && cluster.topology.snapshots?.s3 !== undefined;
-  if (hasBucket && until.kind === 'end' && connections.failures.length > 0)
-    context.terminal.show(
-      'warning: the bucket may have newer writes than the reachable hosts; to use it, name s3:latest',
-    );
+  const newest = await findNewestBackup(context, cluster, connections, request);
   try {
     const end =
       request.isRepeatable && until.kind === 'end'
         ? await resolveLogEnd(cluster, connections, argument)
         : undefined;
-    if (end === undefined) return await replayOnHosts(context, cluster, connections, request);
+    if (end === undefined) {
+      const replayed = await replayOnHosts(context, cluster, connections, request);
+      refuseOutdatedReplay(replayed.revision, newest);
+      return replayed;
+    }
     for (const why of end.problems)
-      context.terminal.show(`warning: newer writes may be archived elsewhere: ${why}`);
+      context.terminal.show(warning('unknown', `newer writes may be archived elsewhere: ${why}`));
     const replayed = await replayOnHosts(context, cluster, connections, {
       ...request,
       until: logPositionToPointInTime(end.position),

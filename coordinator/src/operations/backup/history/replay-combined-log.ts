@@ -2,6 +2,7 @@
 
 import type { salvage } from '@etcd-agent/etcd';
 import { type AgentMethods, isArchiveDegraded, type RpcResult } from '@etcd-agent/protocol';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { collectAnswers } from '../../../cluster/agents/optional-query.js';
@@ -24,7 +25,7 @@ export interface ReplayedSnapshot extends RpcResult<AgentMethods, 'history.repla
   readonly base: string;
   readonly point: RecoveryTarget;
   /** Doubts about the history or the point, which the plan must show. */
-  readonly warnings?: readonly string[];
+  readonly warnings?: readonly Warning[];
   /** The number of applied WAL entries that are not known to be committed. */
   readonly uncommitted?: number;
   /** Set if the hosts continued the bucket's log, so that only `end` selects this state. */
@@ -124,8 +125,8 @@ export async function continueBucketReplay(
 
 export function withUnreadWals(replayed: ReplayedSnapshot, problems: readonly string[]): ReplayedSnapshot {
   if (problems.length === 0) return replayed;
-  const warning = `writes that are only in a WAL may be missing: ${problems.join('; ')}`;
-  return { ...replayed, warnings: [...(replayed.warnings ?? []), warning] };
+  const text = `writes that are only in a WAL may be missing: ${problems.join('; ')}`;
+  return { ...replayed, warnings: [...(replayed.warnings ?? []), warning('unknown', text)] };
 }
 
 async function replayFrom(
@@ -145,7 +146,9 @@ async function replayFrom(
     const { link, snapshot, plan, outcome } = await salvageOnHosts(context, survey, decision.plans, options);
     for (const { kind, owner, runs, damage } of survey.sources.logs)
       if (kind === 'archive' && (damage.length > 0 || runs.length > 1))
-        context.terminal.show(`warning: the archive on ${owner} has a missing or damaged segment`);
+        context.terminal.show(
+          warning('existing', `the archive on ${owner} has a missing or damaged segment`),
+        );
     const replayed = {
       link,
       snapshot,

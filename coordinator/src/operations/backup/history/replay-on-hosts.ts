@@ -9,6 +9,7 @@ import {
   type RpcResult,
 } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { system } from '../../../base/system.js';
@@ -85,10 +86,13 @@ export async function replayOnHosts(
           problems,
         );
       if (!cluster.topology.snapshots?.continuous)
-        terminal.show('warning: snapshots.continuous is disabled, so the newest writes are not archived');
+        terminal.show(
+          warning('existing', 'snapshots.continuous is disabled, so the newest writes are not archived'),
+        );
       const point = await resolveRecoveryTarget(connections, ranges[0].history, request.until);
       if (point.target === 'end')
-        for (const why of problems) terminal.show(`warning: newer writes may be archived elsewhere: ${why}`);
+        for (const why of problems)
+          terminal.show(warning('unknown', `newer writes may be archived elsewhere: ${why}`));
       return { point, ranges, problems, advice };
     } catch (error) {
       throw withAdvice(error, advice);
@@ -181,7 +185,7 @@ export async function tryHostsInOrder<Candidate extends { readonly link: NodeLin
   for (const candidate of candidates) {
     try {
       const result = await act(candidate);
-      for (const why of where) terminal.show(`warning: ${why}`);
+      for (const why of where) terminal.show(warning('harmless', why));
       return result;
     } catch (error) {
       const failure = error instanceof Failure ? error : toNodeFailure(candidate.link.nodeAddress, error);

@@ -4,6 +4,7 @@ import { salvage } from '@etcd-agent/etcd';
 import { ignoreErrors } from '@etcd-agent/platform';
 import { Fault, type KeySelection, LinkError, type ReplayTarget } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../../base/advice/retry.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { system } from '../../../base/system.js';
@@ -42,7 +43,7 @@ export async function salvageOnHosts(
     if (base.kind === 'snapshot' && similar.length >= snapshotsPerHostMax) continue;
     try {
       const salvaged = await runPlan(context, survey, plan, options);
-      for (const why of where) context.terminal.show(`warning: ${why}`);
+      for (const why of where) context.terminal.show(warning('harmless', why));
       return salvaged;
     } catch (error) {
       if (!(error instanceof Failure) || error.parts.exit === 'interrupted') throw error;

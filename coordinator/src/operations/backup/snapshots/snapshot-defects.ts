@@ -1,4 +1,5 @@
 /** Finds out whether a snapshot is wrong or damaged. An unknown verdict or an older agent blocks nothing. */
+
 import { checkDatabase, type ZeroedRecord, zeroedWarnings } from '@etcd-agent/etcd';
 import {
   type AgentMethods,
@@ -12,6 +13,7 @@ import {
 } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import { agentFeatureLevel, runOnAgent } from '../../../cluster/agents/query-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { DamagedSnapshotFailure, readSnapshot } from './snapshot-file.js';
@@ -77,10 +79,13 @@ function describeWarning(sign: string): string {
 }
 
 /** The lines to print if a command uses the snapshot despite the findings. */
-export function formatFindings(name: string, { defect, warnings = [] }: Partial<DatabaseFindings>): string[] {
+export function formatFindings(
+  name: string,
+  { defect, warnings = [] }: Partial<DatabaseFindings>,
+): Warning[] {
   return [
-    ...(defect === undefined ? [] : [`warning: ${name} ${describeDefect(defect)}`]),
-    ...warnings.map((warning) => `warning: ${name}: ${warning}`),
+    ...(defect === undefined ? [] : [warning('existing', `${name} ${describeDefect(defect)}`)]),
+    ...warnings.map((sign) => warning('unknown', `${name}: ${sign}`)),
   ];
 }
 

@@ -1,6 +1,7 @@
 import { salvage } from '@etcd-agent/etcd';
 import { restoreReserveBytes } from '@etcd-agent/protocol';
 import { beforeEach, describe, expect, it } from 'vitest';
+import { warningText } from '../../../base/advice/warning.js';
 import { type FakeCluster, interruption } from '../testing/fake-cluster.js';
 import { gradeRecovery } from './plan/recovery-grade.js';
 import { addArchive, clusterWithoutQuorum, recovery } from './testing/lost-quorum.js';
@@ -29,7 +30,7 @@ describe('with a log archive that has more writes than the survivor', () => {
   it('names the backups that it cannot read, and then does not grade the result as exact', async () => {
     fake.nodes[2].loseBackupMount();
     const source = await choose();
-    expect(source.warnings).toContain(
+    expect(source.warnings.map(warningText)).toContain(
       'the backups on etcd2 could not be read, and may have newer data: /mnt is not mounted',
     );
     const base = { kind: 'snapshot', warnings: [] };

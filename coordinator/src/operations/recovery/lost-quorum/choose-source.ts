@@ -2,6 +2,7 @@
 
 import { salvage } from '@etcd-agent/etcd';
 import { historyIdOf } from '@etcd-agent/protocol';
+import { type Warning, warning, warningText } from '../../../base/advice/warning.js';
 import { Failure } from '../../../base/failure.js';
 import { describeUnreadBackups, findUnreadBackups } from '../../../cluster/agents/available-snapshots.js';
 import { servesV2Keys } from '../../../cluster/status/security/v2-usage.js';
@@ -40,7 +41,7 @@ export interface RecoverySource {
   /** A sentence on the disk space that will remain. */
   readonly remaining?: string | undefined;
   /** Reasons why data on the hosts is not used, and the consequences of a full disk. */
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
   /** The nodes whose stored backups could not be read. */
   readonly unreadBackups?: readonly string[];
   /** Whether the cluster has keys of the v2 API, which no source has. Null if no member can say. */
@@ -58,7 +59,7 @@ export async function chooseSource(
     servesV2Keys(context.cluster),
   ]);
   const others = source.warnings.filter(
-    (warning) => !unread.some(({ node, reason }) => warning === `${node}: ${reason}`),
+    (line) => !unread.some(({ node, reason }) => warningText(line) === `${node}: ${reason}`),
   );
   const { plan, preview } = source;
   if ('takePart' in plan && 'original' in preview) checkAfterBuilding(plan, facts, preview);
@@ -69,7 +70,11 @@ export async function chooseSource(
   return {
     ...source,
     remaining: space?.remaining,
-    warnings: [...describeUnreadBackups(unread), ...others, ...(space?.warnings ?? [])],
+    warnings: [
+      ...describeUnreadBackups(unread).map((text) => warning('unknown', text)),
+      ...others,
+      ...(space?.warnings ?? []).map((text) => warning('emergency', text)),
+    ],
     unreadBackups: unread.map(({ node }) => node),
     hasV2Keys,
   };
@@ -109,9 +114,9 @@ async function chooseReadableSource(
     return await prepare(decision, survey);
   } catch (error) {
     if (withoutSalvage.kind !== 'recover' || survey === undefined) throw error;
-    const warning = `the hosts may have more writes, but the salvage failed: ${reasonOf(error)}`;
+    const failure = `the hosts may have more writes, but the salvage failed: ${reasonOf(error)}`;
     fromSurvivor ??= await prepare(withSurveyedIndex(withoutSalvage, survey), survey);
-    return { ...fromSurvivor, warnings: [...fromSurvivor.warnings, warning] };
+    return { ...fromSurvivor, warnings: [...fromSurvivor.warnings, warning('emergency', failure)] };
   }
 }
 
@@ -193,10 +198,10 @@ function salvageInputsOf({ sources, hosts }: HostSurvey): SalvageInputs {
   return { sources, canReplay: hosts.every(({ canReplay }) => canReplay) };
 }
 
-function surveyWarnings(survey: HostSurvey): string[] {
+function surveyWarnings(survey: HostSurvey): Warning[] {
   return [
     ...survey.skipped.map(({ node, why }) => `the files on ${node} cannot be salvaged: ${why}`),
     ...survey.hosts.flatMap(({ node, problems }) => problems.map((problem) => `${node}: ${problem}`)),
     ...logWarnings(salvageInputsOf(survey)),
-  ];
+  ].map((text) => warning('emergency', text));
 }

@@ -2,6 +2,7 @@
 
 import { salvage } from '@etcd-agent/etcd';
 import type { ReplayTarget } from '@etcd-agent/protocol';
+import { type Warning, warning } from '../../../../base/advice/warning.js';
 
 interface SurveyedLogs {
   readonly sources: salvage.SalvageSources;
@@ -40,7 +41,7 @@ export function planCombinedLog(
 }
 
 /** Describes the writes that a replay to the end may lack, and those that no client may expect. */
-export function logEndWarnings({ lost, uncommitted }: salvage.SalvagePlan): string[] {
+export function logEndWarnings({ lost, uncommitted }: salvage.SalvagePlan): Warning[] {
   const warnings = lost.map(({ first, last }) =>
     last === null
       ? `no host has an intact end of the WAL, so writes after raft entry ${first - 1} may be missing`
@@ -50,7 +51,7 @@ export function logEndWarnings({ lost, uncommitted }: salvage.SalvagePlan): stri
     warnings.push(
       `the result includes ${uncommitted} WAL ${uncommitted === 1 ? 'entry' : 'entries'} not marked as committed, so a write that timed out may take effect`,
     );
-  return warnings;
+  return warnings.map((text) => warning('emergency', text));
 }
 
 /** `end` never stops before an archived entry. An entry adds at most one revision. */

@@ -1,7 +1,9 @@
 /** Finds the history that `s3:latest` refers to, or explains why the operator must choose one. */
+
 import type { Bucket, RemoteSnapshot } from '@etcd-agent/offsite';
 import { historyIdOf } from '@etcd-agent/protocol';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../../../base/advice/warning.js';
 import { Failure } from '../../../../base/failure.js';
 import { localTimeText } from '../../../../base/point-in-time.js';
 import { readLostClusterRecord } from '../../../../cluster/record/bootstrapped-record.js';
@@ -15,7 +17,7 @@ export interface LatestHistory {
   /** The listing without the snapshots of other histories. It is unchanged if this history has none. */
   readonly snapshots: readonly RemoteSnapshot[];
   /** Set if the history is newer than the coordinator state. */
-  readonly warning?: string;
+  readonly warning?: Warning;
 }
 
 export interface HistoryChoiceAdvice {
@@ -53,7 +55,10 @@ export async function latestHistory(
     history: newest.history,
     snapshots: snapshots.filter(({ name }) => !others.has(name)),
     ...(choice.kind === 'successor' && {
-      warning: `the coordinator state predates a restore, recovery or rebuild; using the newer ${historyText(choice.history)}`,
+      warning: warning(
+        'existing',
+        `the coordinator state predates a restore, recovery or rebuild; using the newer ${historyText(choice.history)}`,
+      ),
     }),
   };
 }

@@ -1,9 +1,11 @@
 /** Finds the snapshot that s3:NAME or s3:latest refers to, and checks its description before the download. */
+
 import type { RemoteSnapshot, SnapshotDescription } from '@etcd-agent/offsite';
 import { describeDestination, snapshotObjectKeys } from '@etcd-agent/offsite/formats';
 import { describeDefect, formatBytes } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator, rerunCommandWithArgument } from '../../../../base/advice/suggested-commands.js';
+import { warning } from '../../../../base/advice/warning.js';
 import type { CommandContext } from '../../../../base/context.js';
 import { ageText } from '../../../../base/durations.js';
 import { Failure } from '../../../../base/failure.js';
@@ -46,7 +48,7 @@ export async function locateSnapshotInBucket(
     snapshotName === 'latest'
       ? await latestHistory(cluster, open(limits), snapshots, { commandFor })
       : undefined;
-  if (latest?.warning !== undefined) terminal.show(`warning: ${latest.warning}`);
+  if (latest?.warning !== undefined) terminal.show(latest.warning);
   const selection = selectRemoteSnapshot(latest?.snapshots ?? snapshots, snapshotName);
   if (selection === undefined)
     throw new Failure({
@@ -63,7 +65,10 @@ export async function locateSnapshotInBucket(
     );
     if (skipped[0] !== undefined)
       terminal.show(
-        `warning: skipped ${skipped.length} newer incomplete upload(s), up to ${nameOf(skipped[0])}`,
+        warning(
+          'existing',
+          `skipped ${skipped.length} newer incomplete upload(s), up to ${nameOf(skipped[0])}`,
+        ),
       );
   }
   const otherSnapshot =
@@ -105,7 +110,7 @@ export async function locateSnapshotInBucket(
         `${rerunCommandWithArgument(argument, name)}   # uses this snapshot anyway`,
       ].join('\n'),
     });
-  if (suspicion !== undefined) terminal.show(`warning: ${name} ${suspicion}`);
+  if (suspicion !== undefined) terminal.show(warning('requested', `${name} ${suspicion}`));
   // The cluster record of a rebuild has no data yet, so the lost cluster's snapshots are the current ones.
   const record = (await readLostClusterRecord(cluster.state)) ?? (await readClusterRecord(cluster.state));
   if (snapshotName === 'latest' && predatesRestore(description.incarnationId, record))

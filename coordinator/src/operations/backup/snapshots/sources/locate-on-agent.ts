@@ -1,8 +1,10 @@
 /** Finds the snapshot on the agents that `latest`, NAME or NODE:NAME refers to. */
+
 import { describeDefect, Fault, formatBytes, type StoredSnapshot } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { rerunAdvice } from '../../../../base/advice/retry.js';
 import { coordinator, rerunCommandWithArgument } from '../../../../base/advice/suggested-commands.js';
+import { warning } from '../../../../base/advice/warning.js';
 import type { Terminal } from '../../../../base/context.js';
 import { ageText } from '../../../../base/durations.js';
 import { Failure } from '../../../../base/failure.js';
@@ -57,9 +59,7 @@ export async function locateSnapshotOnAgent(
     terminal.show(choice);
     if (cluster.topology.snapshots?.s3 !== undefined)
       terminal.show('latest covers only the agents; the newest snapshot in the bucket is s3:latest');
-    for (const why of unreachable) terminal.show(`warning: a newer snapshot may exist: ${why}`);
-    for (const newer of omittedAfter(found, snapshot))
-      terminal.show(`warning: latest skips the newer ${describeOmitted(newer)}`);
+    for (const why of unreachable) terminal.show(warning('unknown', `a newer snapshot may exist: ${why}`));
     if (defect !== undefined) throw await defectiveLatestFailure(cluster, found, stored, defect);
     warnIfReplacement(terminal, requireScheduledSnapshots(cluster, found));
     if (await newestSnapshotPredatesRestore(cluster, snapshot))
@@ -67,6 +67,14 @@ export async function locateSnapshotOnAgent(
         exit: 'refused',
         what: `${stored} ${predatesRestoreText}`,
         ...refusalAdvice.latestPredatesRestore({ command: rerunCommandWithArgument('latest', stored) }),
+      });
+    const skipped = omittedAfter(found, snapshot);
+    if (skipped.length > 0)
+      throw new Failure({
+        exit: 'refused',
+        what: 'the latest snapshot cannot be selected',
+        where: skipped.map(describeOmitted),
+        next: `${rerunCommandWithArgument('latest', stored)}   # uses the previous snapshot instead`,
       });
     if (replacesCluster && unread.length > 0)
       throw new Failure({
@@ -94,7 +102,10 @@ function warnIfReplacement(terminal: Terminal, [, replaced, ...older]: readonly 
       ? ''
       : `; for earlier data, use ${previous.link.nodeAddress.name}:${previous.name}`;
   terminal.show(
-    `warning: latest replaces a wrong or damaged snapshot, and may already include the change that you want to undo${alternative}`,
+    warning(
+      'unknown',
+      `latest replaces a wrong or damaged snapshot, and may already include the change that you want to undo${alternative}`,
+    ),
   );
 }
 

@@ -11,14 +11,16 @@ import { replaceDuringTest, temporaryDirectory } from '../../../recovery/testing
 import { checkSnapshotFile } from '../snapshot-file.js';
 import { withSnapshotArgument } from './resolve-snapshot.js';
 
-it("a local file named latest takes precedence over the hosts' snapshots", async () => {
+it('a local file named latest is used only as ./latest', async () => {
   const { context, cluster } = await FakeCluster.create();
   // The state directory stands in for the working directory, which all tests of a worker share.
   replaceDuringTest(localDisk.files, { stat: (path) => linuxFiles.stat(resolve(context.stateDir, path)) });
-  const find = () => withSnapshotArgument(context, cluster, { argument: 'latest' }, async ({ name }) => name);
+  const find = (argument = 'latest') =>
+    withSnapshotArgument(context, cluster, { argument }, async ({ name }) => name);
   await expect(find()).rejects.toThrow('snapshot');
   await cluster.state.write('data', 'latest');
-  expect(await find()).toBe(resolve('latest'));
+  await expect(find()).rejects.toThrow('latest is ambiguous');
+  expect(await find('./latest')).toBe(resolve('latest'));
 });
 
 it("a restore refuses latest while a node's backups are unreadable, but accepts a name", async () => {
@@ -39,13 +41,11 @@ it("a restore refuses latest while a node's backups are unreadable, but accepts 
   ]);
 });
 
-it('latest names a newer snapshot that it skips because of damaged metadata', async () => {
+it('latest does not fall back from a newer snapshot with damaged metadata', async () => {
   const { context, cluster, nodes } = await FakeCluster.create();
   const nameOf = (day: number) => `${cluster.topology.name}-2025010${day}T000000Z-rev${day}.snapshot.db`;
-  const shown: string[] = [];
-  const terminal = { ...context.terminal, show: (text: string) => void shown.push(text) };
   const find = (argument: string) =>
-    withSnapshotArgument({ ...context, terminal }, cluster, { argument }, async ({ name }) => name);
+    withSnapshotArgument(context, cluster, { argument }, async ({ name }) => name);
   nodes[1].amend('snapshot.withoutMetadata', { names: [nameOf(1), nameOf(3)] });
   const explained = expect.stringContaining(`etcd1:${nameOf(3)}: its metadata is damaged or missing`);
   for (const argument of ['latest', nameOf(3)])
@@ -53,8 +53,8 @@ it('latest names a newer snapshot that it skips because of damaged metadata', as
       parts: { where: expect.arrayContaining([explained]) },
     });
   nodes[0].store('older', { name: nameOf(2), origin: 'scheduled', verified: {} as never });
-  expect(await find('latest')).toBe(`etcd0:${nameOf(2)}`);
-  expect(shown.filter((line) => line.startsWith('warning'))).toEqual([explained]);
+  await expect(find('latest')).rejects.toMatchObject({ parts: { exit: 'refused', where: [explained] } });
+  expect(await find(nameOf(2))).toBe(`etcd0:${nameOf(2)}`);
 });
 
 it('the advice for a compressed snapshot in an encrypted file names that file', async () => {

@@ -4,8 +4,9 @@ import { resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { formatBytes } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { rerunAdvice } from '../../../../base/advice/retry.js';
 import { shellQuote } from '../../../../base/advice/shell-quote.js';
-import { pinRerunArgument } from '../../../../base/advice/suggested-commands.js';
+import { pinRerunArgument, rerunCommandWithArgument } from '../../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../../base/context.js';
 import { Failure } from '../../../../base/failure.js';
 import { localDisk } from '../../../../base/local-disk.js';
@@ -24,7 +25,7 @@ import type { SnapshotSource } from './snapshot-source.js';
 import { locatedSource } from './snapshot-source.js';
 
 /**
- * Finds the snapshot and passes it to `use`. An existing file takes precedence. There is no fallback to an older
+ * Finds the snapshot and passes it to `use`. An existing file takes precedence over a name. There is no fallback to an older
  * snapshot, because the operator must choose which data to restore.
  */
 export async function withSnapshotArgument<T>(
@@ -41,9 +42,11 @@ export async function withSnapshotArgument<T>(
   const nodes = cluster.nodeAddresses.map(({ name }) => name);
   const exists = await isLocalFile(argument);
   if (exists && isLatestAlias(argument))
-    context.terminal.show(
-      `warning: using the file ./${argument}; for the newest backup, run the command in another directory`,
-    );
+    throw new Failure({
+      exit: 'refused',
+      what: `${argument} is ambiguous, because the current directory has a file with that name`,
+      next: `for the newest backup, rename that file, then ${rerunAdvice}\nor: ${rerunCommandWithArgument(argument, `./${argument}`)}   # uses the file`,
+    });
   const parsed = exists ? ({ kind: 'file' } as const) : parseSnapshotArgument(argument, nodes);
   if (parsed.kind === 'agent')
     return withAgentSnapshots(cluster, async (found) =>
