@@ -28,7 +28,7 @@ describe.each(modes)('password login with clientCertificates: %s, on etcd %s', (
   const run = (...args: string[]) => cluster.coordinator(args);
   const json = async (...args: string[]) => JSON.parse((await run(...args, '-o', 'json')).stdout);
   const path = (...parts: string[]) => join(cluster.dir, ...parts);
-  const restore = (target: string) => run('restore', target, '--yes', '--confirm', cluster.name);
+  const restore = (...args: string[]) => run('restore', ...args, '--yes', '--confirm', cluster.name);
   const loginFile = () => join(cluster.stateDir, 'admin', 'etcd-login');
   const agentLogins = () => cluster.nodes.map(({ stateDir }) => join(stateDir, 'keys', 'etcd-login'));
   const asRoot = (...args: string[]) => cluster.etcdctl(['--user', 'root:secret', ...args]);
@@ -122,7 +122,7 @@ describe.each(modes)('password login with clientCertificates: %s, on etcd %s', (
       await waitFor('a healthy cluster', isHealthy, 60_000, 1_000);
     }));
 
-  test("restore accepts a snapshot that has the coordinator's etcd user, and refuses one in which that user lacks the root role", async () => {
+  test("the coordinator's etcd user keeps the root role, even if the users of a snapshot without it are restored", async () => {
     expectExit(await run('snapshot', 'save', path('with.db')), 0);
     const [user] = readFileSync(loginFile(), 'utf8').split(':');
     expectExit(await asRoot('user', 'revoke-role', user!, 'root'), 0);
@@ -135,9 +135,8 @@ describe.each(modes)('password login with clientCertificates: %s, on etcd %s', (
     );
     expectExit(await asRoot('user', 'grant-role', user!, 'root'), 0);
     expectExit(await asRoot('put', 'later', 'value'), 0);
-    const before = cluster.record();
-    expectExit(await restore(path('without.db')), 6, user!);
-    expect(cluster.record()).toEqual(before);
+    expectExit(await restore(path('without.db'), '--restore-users'), 0);
+    expect((await json('auth', 'status')).users).toContainEqual({ name: user, roles: ['root'] });
     expectExit(await restore(path('with.db')), 0);
     expect((await asRoot('get', 'later')).stdout).toBe('');
   });
@@ -188,11 +187,11 @@ describe.each(modes)('password login with clientCertificates: %s, on etcd %s', (
     expect(await items()).toEqual([]);
   });
 
-  test('switching back to password login creates a new etcd user, so restoring data from before the switch is refused', async () => {
+  test('switching back to password login creates a new etcd user, which a restore of earlier data keeps', async () => {
     setMode(mode);
     expectExit(await run('apply', '-f', cluster.topologyFile, '--yes'), 0);
     expect((await json('auth', 'status')).users).toHaveLength(3);
-    expectExit(await restore(path('with.db')), 6);
     expectExit(await restore('undo'), 6);
+    expectExit(await restore(path('with.db')), 0);
   });
 });

@@ -140,7 +140,8 @@ describe.runIf(needs('root'))('nearly full disks', () => {
     await cluster.must(['snapshot', 'save', other]);
     // Without the space of the leftovers, this is too little.
     for (const node of cluster.nodes) leaveFree(node, 265 * mebibyte);
-    expectPrinted(await run('restore', other, '--dry-run'), 0, 'will remain free');
+    expectPrinted(await run('restore', other, '--dry-run', '--force'), 0, 'will remain free');
+    expectPrinted(await run('restore', other, '--dry-run'), 6, 'and stops if the disk fills up', '--force');
     expect(printed(await run('status'))).not.toContain('working copies');
     for (const node of cluster.nodes) node.workingFiles.forgetExcuses();
   });

@@ -391,17 +391,21 @@ etcd: { external: { endpoints: ["${endpoint}"], caFile: /tls/ca.pem, certFile: /
     await expectRestored('shop');
   });
 
-  test('a whole restore keeps the dependents of a deleted owner if the controller manager is stopped as advised', async () => {
+  test('a whole restore is refused until the controller manager is stopped, and keeps the dependents of a deleted owner', async () => {
     await plane.must(`coordinator snapshot save before.db
       kubectl delete deploy web -n shop --cascade=foreground --timeout=4m`);
+    const command = 'coordinator restore before.db --yes --confirm playground';
+    expectExit(await plane.run(command), 6, 'the Kubernetes controller manager is running');
     await plane.stopControllers();
-    const restored = await plane.run('coordinator restore before.db --yes --confirm playground');
+    const restored = await plane.run(command);
     expectExit(restored, 0, 'warning: stop kube-controller-manager');
     await plane.eventually('kubectl scale deploy web -n shop --replicas=4');
     await plane.eventually(expireLease);
     plane.startControllers();
     await plane.eventually('[ $(kubectl get pods -n shop | grep -c ^web-) = 4 ]');
     await expectRestored('shop');
+    const undo = await plane.run('coordinator restore undo --yes --confirm playground');
+    expectExit(undo, 6, 'the Kubernetes controller manager is running');
   });
 
   test('a namespace that is stuck terminating is restored only while the controller manager is stopped', async () => {

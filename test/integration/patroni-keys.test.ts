@@ -68,7 +68,7 @@ test('check notes a missing failsafe_mode, and exits with 0', async () => {
   );
 });
 
-test('snapshot save and restore warn about v2 keys, and only if there are any', async () => {
+test('snapshot save reports v2 keys and restore needs --force, but only if there are any', async () => {
   const save = async (file: string, code: number) => {
     const outcome = await world.cluster.coordinator(['snapshot', 'save', `${world.file}.${file}`]);
     expectExit(outcome, code);
@@ -77,7 +77,7 @@ test('snapshot save and restore warn about v2 keys, and only if there are any', 
   const outputs = async (file: string, saveCode: number) => [
     await save(file, saveCode),
     await world.cluster
-      .must(['restore', world.file, '--dry-run'])
+      .must(['restore', world.file, '--dry-run', '--force'])
       .then(({ stdout, stderr }) => stdout + stderr),
   ];
   expect((await outputs('before', 0)).join()).not.toContain('v2');
@@ -86,6 +86,7 @@ test('snapshot save and restore warn about v2 keys, and only if there are any', 
     expect.stringMatching(/has keys in the v2 API.*the snapshot omits them/),
     expect.stringMatching(/has keys in the v2 API.*DELETED/),
   ]);
+  expectExit(await world.cluster.coordinator(['restore', world.file, '--dry-run']), 6, 'would delete them');
 });
 
 test("auth enable grants Patroni's own namespace, and status then names the user of a wrong password", async () => {

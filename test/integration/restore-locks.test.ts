@@ -6,6 +6,7 @@ import { expectExit, rotatingEtcdVersion } from '../support/index.js';
 import { watchKeys } from '../worlds/loopback/etcd-access.js';
 import { RestoreWorld } from '../worlds/loopback/restore-world.js';
 
+const version = rotatingEtcdVersion('3.4.23', '3.7.5');
 let world: RestoreWorld;
 let lease = '';
 
@@ -15,7 +16,7 @@ const planOf = async (argument: string) =>
   JSON.parse((await world.cluster.must(['restore', argument, '--dry-run', '-o', 'json'])).stdout);
 
 beforeAll(async () => {
-  world = await RestoreWorld.start(rotatingEtcdVersion('3.4.23', '3.7.5'), { nodes: 1 });
+  world = await RestoreWorld.start(version, { nodes: 1 });
   lease = (await world.etcdctl('lease', 'grant', '3600')).split(' ')[1]!;
   return () => world.healing.close();
 });
@@ -101,7 +102,7 @@ test("data restore keeps Patroni's configuration, even with --overwrite", async 
   expect(await get('/service/db/config')).toBe('{"ttl":30}');
 });
 
-test('the plan warns about Stolon clusters, whether they are in the snapshot or only running', async () => {
+test('a running Stolon is refused, and its cluster data is not rolled back', async () => {
   const clusterData = '{"formatVersion":1,"keepers":{}}';
   await world.put('/app/clusterdata', '{}');
   await world.put('stolon/cluster/old/clusterdata', clusterData);
@@ -109,10 +110,16 @@ test('the plan warns about Stolon clusters, whether they are in the snapshot or 
   await world.put('stolon/cluster/new/clusterdata', clusterData);
   await putLeased('stolon/cluster/new/keepers/info/a', '{}');
   const { stdout, stderr } = await world.cluster.must(['restore', world.file, '--dry-run']);
-  expect((stdout + stderr).match(/(?<=warning: Stolon's )\S+/g)).toEqual([
+  expect((stdout + stderr).match(/(?<=Stolon's )\S+(?= names the primary, so it keeps)/g)).toEqual([
     'stolon/cluster/new/clusterdata',
     'stolon/cluster/old/clusterdata',
   ]);
+  expectExit(await world.restore(), 6, 'Stolon is running');
+  await world.etcdctl('del', 'stolon/cluster/new/keepers/info/a');
+  const failedOver = '{"formatVersion":1,"keepers":{"b":{}}}';
+  await world.put('stolon/cluster/old/clusterdata', failedOver);
+  expectExit(await world.restore(), 0);
+  expect(await get('stolon/cluster/old/clusterdata')).toBe(failedOver);
 });
 
 test('a restore kills etcd, because a graceful shutdown would wait for watchers', async () => {
@@ -120,7 +127,10 @@ test('a restore kills etcd, because a graceful shutdown would wait for watchers'
     world.nodes[0]!.read('agent', 'etcd.log')!.match(/received .*signal.* shutting down/g);
   const before = shutdowns();
   const watches = await watchKeys(world.cluster, world.nodes);
-  const outcome = await world.restore();
+  const args = ['restore', world.file, '--yes', '--confirm', 'test'];
+  if (version === '3.4.23')
+    expectExit(await world.cluster.coordinator(args), 6, 'would miss writes');
+  const outcome = await world.cluster.coordinator([...args, '--force']);
   for (const watch of watches) watch.kill('SIGKILL');
   expectExit(outcome, 0);
   expect(shutdowns()).toEqual(before);

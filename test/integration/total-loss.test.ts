@@ -360,6 +360,10 @@ function defineTests({ address, auth }: { address?: string; auth: boolean }): vo
     const restored = await next(0, ...confirmed);
     expect(restored.stderr).toContain('which no archived log continues');
     expect(restored.stderr).not.toMatch(/previous data is kept|restore undo/);
+    if (auth)
+      expectExit(restored, 0, 'passwords and permissions are those of the restored data', 'auth enable');
+    expect(await stateBackups()).toHaveLength(before.length + 1);
+    if (auth) await fresh.must(['auth', 'enable', '--yes']);
     await untilHealthy(fresh);
     const { clusterId } = await expectBootstrapped(fresh, restored);
     expect(remaining).toEqual([]);
@@ -372,7 +376,6 @@ function defineTests({ address, auth }: { address?: string; auth: boolean }): vo
     ]);
     expect(read.stdout.trim(), describeOutcome(read)).toBe('before the loss');
 
-    expect(await stateBackups()).toHaveLength(before.length + 1);
     const newest = (await listSnapshots(bucket, 'test')).find(({ complete }) => complete)!;
     expect(await readSnapshotDescription(bucket, 'test', newest.name)).toMatchObject({ clusterId });
   });

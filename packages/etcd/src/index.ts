@@ -72,6 +72,7 @@ export { isMemberRemoved, readBackend } from './disk/backend.js';
 export type { ReadAt } from './disk/bolt.js';
 export { allocatedBytes, lastTransaction } from './disk/bolt.js';
 export { BoltError } from './disk/bolt-page.js';
+export { hasFounded, type Lineage, readLineage } from './disk/lineage.js';
 export type { RaftMembers, RaftRole } from './disk/raft-members.js';
 export { applyConfChanges, emptyRaftMembers, readSnapMembers } from './disk/raft-members.js';
 export {
@@ -85,7 +86,7 @@ export {
 export type { SnapshotChecksumStatus, SnapshotDigestResult } from './disk/snapshot-digest.js';
 export { SnapshotDigest } from './disk/snapshot-digest.js';
 export { snapshotKeys } from './disk/snapshot-keys.js';
-export { readStoredAuth } from './disk/stored-auth.js';
+export { type AuthTables, authSettingsOf, readAuthTables, readStoredAuth } from './disk/stored-auth.js';
 export { countV2Keys } from './disk/v2-traces.js';
 export type { WalMetadata } from './disk/wal.js';
 export { isWalSegment, readWalMetadata, walHeadBytes, walSegmentsFrom } from './disk/wal.js';
@@ -94,6 +95,7 @@ export { frameHeadBytes, readFrameHead } from './disk/wal-record.js';
 export type { RaftPosition, WalPosition, WalTail } from './disk/wal-tail.js';
 export { compareRaftPositions, isWalBehind, WalTailReader } from './disk/wal-tail.js';
 export { type BoltOverlay, withOverlay } from './edit/append-entries.js';
+export { authTablesDiffer, findLostAccess, withAddedUsers, withAuthEnabled } from './edit/edit-auth.js';
 export { type EditedSnapshot, editSnapshot, type KeyEdit } from './edit/edit-snapshot.js';
 export { extractKeys } from './edit/extract-keys.js';
 export { emptyDatabase } from './edit/page-writer.js';

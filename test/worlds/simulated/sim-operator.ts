@@ -14,7 +14,14 @@ const snapshotFile = '/simulated/snapshot.db';
 const finalRefusal = /no record of a restore that can be undone|but a quorum requires/;
 
 const commonFlags = { yes: true, confirm: 'sim', dryRun: false, timeoutMs: 60_000 };
-const undoFlags = { ...commonFlags, resume: false, exact: false, unsupported: [] };
+const undoFlags = {
+  ...commonFlags,
+  resume: false,
+  exact: false,
+  restoreUsers: false,
+  force: false,
+  unsupported: [],
+};
 const restoreFlags = {
   ...undoFlags,
   snapshot: snapshotFile,

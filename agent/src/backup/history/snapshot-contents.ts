@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import type { SnapshotDigestResult, SnapshotScan } from '@etcd-agent/etcd';
-import { BoltError, readBackend, readStoredAuth } from '@etcd-agent/etcd';
+import { BoltError, readBackend, readLineage, readStoredAuth } from '@etcd-agent/etcd';
 import { withFileReader } from '@etcd-agent/platform';
 import type { AgentMethods, RpcParams, RpcResult, StoredSnapshot } from '@etcd-agent/protocol';
 import { Fault } from '@etcd-agent/protocol';
@@ -33,7 +33,7 @@ export class SnapshotContents {
     await store.verifyStored(snapshot);
     try {
       return await withFileReader(store.pathOf(snapshot), async (readAt) => ({
-        backend: await readBackend(readAt),
+        backend: { ...(await readBackend(readAt)), lineage: await readLineage(readAt) },
         auth: await readStoredAuth(readAt),
       }));
     } catch (error) {

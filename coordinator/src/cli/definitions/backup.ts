@@ -35,6 +35,11 @@ const bumpRevision = parsedOption(
   'raise the revision by N; by default, it is raised above any revision that clients have seen',
   revisions,
 );
+const restoreUsers = flagOption(
+  '--restore-users',
+  'also roll back users, passwords and permissions; authentication stays enabled',
+);
+const force = flagOption('--force', 'proceed despite the risks to applications that a refusal lists');
 export const exactFlag = flagOption(
   '--exact',
   "restore Patroni's keys unchanged, which can promote a replica",
@@ -209,6 +214,8 @@ It exits with code 3 if the result is incomplete.`,
       skipHashCheck,
       moveAside,
       exact: exactFlag,
+      restoreUsers,
+      force,
       resume: flagOption('--resume', 'resume an interrupted restore, or update nodes that missed it', {
         conflicts: ['dryRun', 'until'],
       }),
@@ -231,6 +238,8 @@ deleted. To roll back, run coordinator restore undo. To resume after an interrup
       dryRun: dryRunFlag('print the plan without changing the cluster'),
       resume: flagOption('--resume', 'resume an interrupted undo; never start one'),
       exact: exactFlag,
+      restoreUsers,
+      force,
       without,
       yes: yesWithConfirmFlag,
       confirm: confirmOption,
@@ -253,6 +262,7 @@ deleted. To roll back, run coordinator restore undo. To resume after an interrup
     options: {
       ...foreignClusterOptions,
       replace: flagOption('--replace', 'proceed even if this cluster has keys; they are moved aside'),
+      force,
       settleMs: parsedOption(
         '--settle <duration>',
         'how long the source must be free of writes',

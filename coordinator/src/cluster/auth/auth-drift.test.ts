@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { certifiedCluster } from '../../testing/certified-cluster.js';
-import { detectAuthDrift, expectedAuth, readAuthRecord, recordAuthBeforeRestore } from './auth-drift.js';
+import { detectAuthDrift, readAuthRecord, saveAuthRecord } from './auth-drift.js';
 import * as authStateModule from './auth-state.js';
 
 const before = { enabled: true, users: [{ name: 'app', roles: ['read'] }] };
@@ -15,12 +15,22 @@ it.each([
   const read = vi
     .spyOn(authStateModule, 'tryReadAuthState')
     .mockResolvedValue(change && { ...before, needsPasswords: false, ...change });
-  await recordAuthBeforeRestore(state, before);
+  await saveAuthRecord(state, { ...before, unconfirmed: true });
   const drift = await detectAuthDrift(cluster, record, { confirmIfSame: true });
   expect(drift === 'unknown' ? drift : drift?.changes.length).toBe(count);
   read.mockResolvedValue({ ...before, needsPasswords: false });
   await detectAuthDrift(cluster, record);
-  expect(await expectedAuth(cluster, record)).toEqual({ ...before, unconfirmed: true });
+  expect(await readAuthRecord(state)).toEqual({ ...before, unconfirmed: true });
   await detectAuthDrift(cluster, record, { confirmIfSame: true });
   expect(await readAuthRecord(state)).toEqual({ enabled: true });
+});
+
+it('users that an emergency restore could not compare are reported until the operator confirms them', async () => {
+  const { cluster, state, record } = await certifiedCluster();
+  vi.spyOn(authStateModule, 'tryReadAuthState').mockResolvedValue({ ...before, needsPasswords: false });
+  await saveAuthRecord(state, { enabled: true, unconfirmed: true });
+  expect(await detectAuthDrift(cluster, record, { confirmIfSame: true })).toEqual({
+    changes: [expect.stringContaining('passwords')],
+    next: expect.stringContaining('auth enable'),
+  });
 });

@@ -1,8 +1,7 @@
 /**
- * Detects authentication changes caused by a restore. etcd stores its authentication settings in the database, so a
- * restore overwrites them. The coordinator therefore keeps a copy of the previous settings. It discards the copy when
- * the cluster's settings match it again, or when the operator accepts the new settings by running `auth enable` or
- * `auth disable`.
+ * Detects authentication changes caused by a restore that could not keep the current users, as in an emergency. The
+ * coordinator then keeps a copy of the previous settings. It discards the copy when the cluster's settings match it again,
+ * or when the operator accepts the new settings by running `auth enable` or `auth disable`.
  */
 import * as z from 'zod';
 import { coordinator } from '../../base/advice/suggested-commands.js';
@@ -11,7 +10,7 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { Cluster } from '../record/open-cluster.js';
 import { tryReadAuthState } from './auth-state.js';
-import { authChanges, type KnownAuthSettings } from './plan/authentication.js';
+import { authChanges } from './plan/authentication.js';
 
 const file = ['admin', 'auth.json'] as const;
 
@@ -22,7 +21,11 @@ export const authRecordSchema = z.strictObject({
   unconfirmed: z.literal(true).optional(),
 });
 
+export type AuthRecord = z.infer<typeof authRecordSchema>;
+
 export interface AuthDrift {
+  /** Set if the restore has disabled authentication. */
+  readonly isDisabled?: true;
   readonly changes: readonly string[];
   readonly next: string;
 }
@@ -35,23 +38,8 @@ export function confirmAuth(state: StateDir, enabled: boolean): Promise<void> {
   return state.writeJson({ enabled }, ...file);
 }
 
-/**
- * Returns the authentication settings to expect after a restore. These are normally the current settings. If the
- * operator has not confirmed the changes made by an earlier restore, returns the settings from before that restore.
- */
-export async function expectedAuth(
-  cluster: Cluster,
-  record: ClusterRecord,
-): Promise<KnownAuthSettings | undefined> {
-  const stored = await readAuthRecord(cluster.state);
-  return stored?.unconfirmed === true ? stored : ((await tryReadAuthState(cluster, record)) ?? stored);
-}
-
-export function recordAuthBeforeRestore(
-  state: StateDir,
-  { enabled, users }: KnownAuthSettings,
-): Promise<void> {
-  return state.writeJson({ enabled, users, unconfirmed: true }, ...file);
+export function saveAuthRecord(state: StateDir, record: AuthRecord): Promise<void> {
+  return state.writeJson(record, ...file);
 }
 
 /**
@@ -69,8 +57,16 @@ export async function detectAuthDrift(
   if (record?.completedAt === undefined || record.underWay !== undefined) return undefined;
   const current = (await tryReadAuthState(cluster, record)) ?? (await tryReadAuthState(cluster, record));
   if (current === undefined) return 'unknown';
-  const changes = authChanges(before, current).map((change) => `since the restore, ${change}`);
-  if (changes.length > 0) return { changes, ...confirmAuthAdvice(before) };
+  const changes = authChanges(before, current);
+  // Equal names and roles prove nothing about the passwords.
+  if (before.enabled && current.enabled && before.users === undefined)
+    changes.push('users, passwords and permissions are those of the restored data; repeat any later change');
+  if (changes.length > 0)
+    return {
+      changes: changes.map((change) => `since the restore, ${change}`),
+      ...(before.enabled && !current.enabled && { isDisabled: true }),
+      ...confirmAuthAdvice(before),
+    };
   if (confirmIfSame) await confirmAuth(cluster.state, current.enabled);
   return undefined;
 }

@@ -52,15 +52,24 @@ export async function readAuthState(access: EtcdAuthClient): Promise<EtcdAuthSta
  * Reads the authentication settings, or returns undefined if they are unavailable. Used by commands that must also work
  * while the cluster is down.
  */
-export async function tryReadAuthState(
-  { state, nodeAddresses }: Cluster,
+export function tryReadAuthState(
+  cluster: Cluster,
   record: ClusterRecord | undefined,
 ): Promise<EtcdAuthState | undefined> {
+  return tryWithAuthClient(cluster, record, readAuthState);
+}
+
+/** Returns undefined if `read` fails, or if the cluster is not in service. */
+export async function tryWithAuthClient<T>(
+  { state, nodeAddresses }: Cluster,
+  record: ClusterRecord | undefined,
+  read: (access: EtcdAuthClient) => Promise<T>,
+): Promise<T | undefined> {
   if (record?.completedAt === undefined || record.underWay !== undefined) return undefined;
   try {
     const credentials = await readAdminCredentials(state);
     const observe = () => observeMembers(desiredNodes(nodeAddresses, record), credentials, Infinity);
-    return await withAuthClient({ observe, credentials, record }, readAuthState);
+    return await withAuthClient({ observe, credentials, record }, read);
   } catch (error) {
     if (error instanceof Failure) return undefined;
     throw error;

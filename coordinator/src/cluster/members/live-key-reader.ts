@@ -3,6 +3,7 @@ import {
   agentKeyPrefix,
   EtcdError,
   type KeyClient,
+  type KeyValue,
   type LeaseReader,
   leasedKeyBytes,
   leasedKeyBytesMax,
@@ -19,25 +20,25 @@ const deadlineMs = 5_000;
 const responseBytesMax = 32 * 1024 ** 2;
 const concurrentReads = 16;
 
-type Client = LeaseReader &
-  Pick<KeyClient, 'close'> & { read(key: Uint8Array): Promise<StoredKey | undefined> };
+type Client<Key> = LeaseReader &
+  Pick<KeyClient, 'close'> & { read(key: Uint8Array): Promise<Key | undefined> };
 
 /** Keys are latin1 strings. */
-export class LiveKeyReader {
+export class LiveKeyReader<Key extends StoredKey = StoredKey> {
   /** Why the results are incomplete. */
   problem: string | undefined;
 
-  private constructor(private readonly client: Client | undefined) {
+  private constructor(private readonly client: Client<Key> | undefined) {
     if (client === undefined) this.problem = 'no member of the current cluster has answered a read';
   }
 
   /** For a cluster that is known to have no quorum, where `open` would wait for its timeout. */
-  static withoutQuorum(): LiveKeyReader {
-    return new LiveKeyReader(undefined);
+  static withoutQuorum(): LiveKeyReader<KeyValue> {
+    return new LiveKeyReader<KeyValue>(undefined);
   }
 
   /** Closing the reader closes the client. */
-  static over(client: Client): LiveKeyReader {
+  static over(client: Client<StoredKey>): LiveKeyReader {
     return new LiveKeyReader(client);
   }
 
@@ -47,7 +48,7 @@ export class LiveKeyReader {
   }: {
     readonly state: StateDir;
     readonly nodeAddresses: readonly NodeAddress[];
-  }): Promise<LiveKeyReader> {
+  }): Promise<LiveKeyReader<KeyValue>> {
     const connection = { ...(await readAdminCredentials(state)), deadlineMs, responseBytesMax };
     const clients = await Promise.all(
       nodeAddresses.map(({ clientURL }) => etcdNetwork.connectKeys({ ...connection, endpoint: clientURL })),
@@ -83,7 +84,7 @@ export class LiveKeyReader {
   }
 
   /** Passes the keys that exist to `take`. */
-  async read(keys: readonly string[], take: (stored: StoredKey) => void): Promise<void> {
+  async read(keys: readonly string[], take: (stored: Key) => void): Promise<void> {
     await this.attempt(async (client) => {
       for (let at = 0; at < keys.length; at += concurrentReads) {
         const reads = keys
@@ -94,11 +95,20 @@ export class LiveKeyReader {
     });
   }
 
+  /** Returns undefined if the key does not exist or cannot be read. */
+  async readOne(key: string): Promise<Key | undefined> {
+    let found: Key | undefined;
+    await this.read([key], (stored) => {
+      found = stored;
+    });
+    return found;
+  }
+
   close(): void {
     this.client?.close();
   }
 
-  private async attempt(act: (client: Client) => Promise<void>): Promise<void> {
+  private async attempt(act: (client: Client<Key>) => Promise<void>): Promise<void> {
     try {
       if (this.client !== undefined) await act(this.client);
     } catch (error) {

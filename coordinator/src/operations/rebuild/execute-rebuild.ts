@@ -130,7 +130,7 @@ async function restore(
   return {
     result: resultOfChange(outcome),
     warnings: [
-      ...outcome.plan.warnings.map((line) => `warning: ${line}`),
+      ...outcome.plan.warnings,
       ...formatReview({
         ...findings,
         locks: { ...findings.locks, leasedKeys: noLockChanges.leasedKeys, patroni: unpaused },

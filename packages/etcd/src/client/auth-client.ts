@@ -39,6 +39,12 @@ export class EtcdAuthClient {
     return (await withEtcd3(this.rpc, ({ auth }) => auth.authStatus())).enabled;
   }
 
+  /** Returns a number that increases with every change to a user or role, or undefined before etcd 3.5. */
+  async revision(): Promise<string | undefined> {
+    if (!featuresOf(this.oldest).tellsAccess) return undefined;
+    return (await withEtcd3(this.rpc, ({ auth }) => auth.authStatus())).authRevision;
+  }
+
   users(): Promise<readonly EtcdUser[]> {
     return listUsers(this.rpc);
   }

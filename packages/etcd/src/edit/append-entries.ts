@@ -1,6 +1,6 @@
 /**
- * Appends entries to a bbolt bucket by replacing its last leaf with a longer one at the end of the file. Nothing is
- * written here: the result describes the bytes that differ from the original.
+ * Changes bbolt buckets by adding leaves at the end of the file. Nothing is written here: the result describes the bytes
+ * that differ from the original.
  */
 import { BoltFile, boltMetaBytes, fnv1a, type ReadAt } from '../disk/bolt.js';
 import { type BoltEntry, BoltError, pageElementBytes, pageFlags, pageHeadBytes } from '../disk/bolt-page.js';
@@ -30,25 +30,71 @@ export async function appendBoltEntries(
   entries: readonly NewBoltEntry[],
 ): Promise<BoltOverlay> {
   const file = await BoltFile.open(readAt);
-  const { pageBytes, end, offset: metaOffset } = file.meta;
+  const { pageBytes, end, root } = file.meta;
   const last = await file.lastLeaf(bucket);
   const leaf = encodeLeafPage([...last.entries, ...entries], end, pageBytes);
   const pointer = Buffer.alloc(8);
   pointer.writeBigUInt64LE(BigInt(end));
+  const { bytes, patches } = await appendPages(readAt, file, leaf, root);
+  return { bytes, patches: [...patches, { offset: last.pointerOffset, data: pointer }] };
+}
 
+/** Replaces or creates top-level buckets. The keys of each must be in ascending order. */
+export async function replaceBoltBuckets(
+  readAt: ReadAt,
+  replaced: ReadonlyMap<string, readonly NewBoltEntry[]>,
+): Promise<BoltOverlay> {
+  const file = await BoltFile.open(readAt);
+  const { pageBytes } = file.meta;
+  const buckets: NewBoltEntry[] = [];
+  for await (const { key, value } of file.entries(file.root))
+    if (!replaced.has(Buffer.from(key).toString('latin1'))) buckets.push({ key, value });
+  const leaves: Buffer[] = [];
+  let id = file.meta.end;
+  for (const [name, entries] of replaced) {
+    const leaf = encodeLeafPage(entries, id, pageBytes);
+    leaves.push(leaf);
+    buckets.push(bucketEntry(name, id));
+    id += leaf.length / pageBytes;
+  }
+  return appendPages(readAt, file, Buffer.concat([...leaves, encodeBucketList(buckets, id, pageBytes)]), id);
+}
+
+async function appendPages(
+  readAt: ReadAt,
+  file: BoltFile,
+  pages: Buffer,
+  root: number,
+): Promise<BoltOverlay> {
+  const { pageBytes, end, offset: metaOffset } = file.meta;
   const meta = Buffer.from(await readAt(metaOffset + pageHeadBytes, boltMetaBytes));
+  meta.writeBigUInt64LE(BigInt(root), 16);
   meta.writeBigUInt64LE(noFreeList, 32);
-  meta.writeBigUInt64LE(BigInt(end + leaf.length / pageBytes), 40);
+  meta.writeBigUInt64LE(BigInt(end + pages.length / pageBytes), 40);
   meta.writeBigUInt64LE(fnv1a(meta.subarray(0, boltMetaBytes - 8)), boltMetaBytes - 8);
   return {
-    bytes: end * pageBytes + leaf.length,
+    bytes: end * pageBytes + pages.length,
     patches: [
       { offset: pageHeadBytes, data: meta },
       { offset: pageBytes + pageHeadBytes, data: meta },
-      { offset: last.pointerOffset, data: pointer },
-      { offset: end * pageBytes, data: leaf },
+      { offset: end * pageBytes, data: pages },
     ],
   };
+}
+
+/** The entry of the root bucket for a bucket whose top page is `root`. */
+export function bucketEntry(name: string, root: number): NewBoltEntry {
+  const header = Buffer.alloc(16);
+  header.writeBigUInt64LE(BigInt(root));
+  return { key: Buffer.from(name, 'latin1'), value: header };
+}
+
+/** Encodes the root bucket, in which every entry has the flag of a bucket. */
+export function encodeBucketList(buckets: readonly NewBoltEntry[], id: number, pageBytes: number): Buffer {
+  const sorted = buckets.toSorted((a, b) => Buffer.compare(a.key, b.key));
+  const list = encodeLeafPage(sorted, id, pageBytes);
+  for (const index of sorted.keys()) list.writeUInt32LE(1, pageHeadBytes + index * pageElementBytes);
+  return list;
 }
 
 /** Reads the original file as if the overlay had been written to it. */

@@ -1,13 +1,21 @@
 /**
- * Adds one revision to a snapshot, as an etcd transaction would. A temporary etcd could do the same, but it would expire
- * leases, reject writes during an alarm and need disk space for two more copies.
+ * Adds one revision to a snapshot, as an etcd transaction would, and replaces its users. A temporary etcd could do the
+ * same, but it would expire leases, reject writes during an alarm and need disk space for two more copies.
  */
 import { createHash } from 'node:crypto';
 import { readBackend } from '../disk/backend.js';
 import { BoltFile, type ReadAt } from '../disk/bolt.js';
+import type { AuthTables } from '../disk/stored-auth.js';
 import { readCompaction } from '../history/compaction.js';
 import { encodeMessage, ProtobufMessage } from '../protobuf.js';
-import { appendBoltEntries, type BoltOverlay, type NewBoltEntry, withOverlay } from './append-entries.js';
+import {
+  appendBoltEntries,
+  type BoltOverlay,
+  type NewBoltEntry,
+  replaceBoltBuckets,
+  withOverlay,
+} from './append-entries.js';
+import { encodeAuthBuckets } from './edit-auth.js';
 
 export type KeyEdit =
   | { readonly kind: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
@@ -20,15 +28,33 @@ export interface EditedSnapshot extends BoltOverlay {
 const revisionBytes = 17;
 const chunkBytes = 1024 * 1024;
 
-/** Each key may appear in only one edit. The result has a checksum, and depends only on the arguments. */
-export async function editSnapshot(readAt: ReadAt, edits: readonly KeyEdit[]): Promise<EditedSnapshot> {
+/**
+ * Each key may appear in only one edit. The result has a checksum, and depends only on the arguments.
+ *
+ * @param auth replaces the authentication settings, which does not change the revision
+ */
+export async function editSnapshot(
+  readAt: ReadAt,
+  edits: readonly KeyEdit[],
+  auth?: AuthTables,
+): Promise<EditedSnapshot> {
+  if (auth === undefined) return withChecksum(readAt, await editKeys(readAt, edits));
+  const keys = edits.length === 0 ? undefined : await editKeys(readAt, edits);
+  const { bytes, patches } = await replaceBoltBuckets(
+    keys === undefined ? readAt : withOverlay(readAt, keys),
+    encodeAuthBuckets(auth),
+  );
+  return withChecksum(readAt, { bytes, patches: [...(keys?.patches ?? []), ...patches] });
+}
+
+async function editKeys(readAt: ReadAt, edits: readonly KeyEdit[]): Promise<BoltOverlay> {
   const file = await BoltFile.open(readAt);
   const revision = (await currentRevision(readAt)) + 1n;
   const stored = await storedRecords(file, edits);
   const entries = edits
     .filter(({ kind, key }) => kind === 'put' || stored.has(hex(key)))
     .map((edit, index) => encodeEdit(edit, stored.get(hex(edit.key)), revision, index));
-  return withChecksum(readAt, await appendBoltEntries(readAt, 'key', entries));
+  return appendBoltEntries(readAt, 'key', entries);
 }
 
 /** An unfinished compaction may already have removed the newest record. */

@@ -2,7 +2,13 @@
 
 import { boltFormatVersion, boltMagic, boltMetaBytes, fnv1a } from '../disk/bolt.js';
 import { pageElementBytes, pageFlags, pageHeadBytes } from '../disk/bolt-page.js';
-import { encodeLeafPage, type NewBoltEntry, noFreeList } from './append-entries.js';
+import {
+  bucketEntry,
+  encodeBucketList,
+  encodeLeafPage,
+  type NewBoltEntry,
+  noFreeList,
+} from './append-entries.js';
 
 export type WriteAt = (offset: number, bytes: Uint8Array) => void;
 
@@ -58,21 +64,18 @@ export class PageWriter {
   /** Stores the entries that were added since the previous bucket. */
   finishBucket(name: string): void {
     this.writeLeaf();
-    const header = Buffer.alloc(16);
+    let root = 0;
     for (const [level, children] of this.levels.entries()) {
       if (children.length > 1) this.writeBranch(level + 1, children);
-      else header.writeBigUInt64LE(BigInt(children[0]!.id));
+      else root = children[0]!.id;
     }
     this.levels = [];
-    this.buckets.push({ key: Buffer.from(name, 'latin1'), value: header });
+    this.buckets.push(bucketEntry(name, root));
   }
 
   /** Writes the list of buckets and the meta pages. */
   finish(): void {
-    const buckets = this.buckets.toSorted((a, b) => Buffer.compare(a.key, b.key));
-    const list = encodeLeafPage(buckets, this.end, this.pageBytes);
-    for (const index of buckets.keys()) list.writeUInt32LE(1, pageHeadBytes + index * pageElementBytes);
-    const root = this.write(list);
+    const root = this.write(encodeBucketList(this.buckets, this.end, this.pageBytes));
     for (const id of [0, 1]) this.writeAt(id * this.pageBytes, this.metaPage(id, root));
   }
 

@@ -19,6 +19,7 @@ export {
   overlapsPrefixes,
   parseObjectPath,
   registryPrefixesOf,
+  registryRootOf,
   resetPrefixPresets,
   storedNodePrefix,
 } from './key-layout.js';

@@ -58,7 +58,7 @@ export async function findRegistryRoots(reader: LiveKeyReader, prefix: string): 
 
 /** Returns undefined if the controller manager runs without leader election. */
 export async function readControllerLease(
-  reader: LiveKeyReader,
+  reader: Pick<LiveKeyReader, 'read'>,
   root: string,
 ): Promise<{ readonly modRevision: string; readonly durationMs: number } | undefined> {
   const entry = await reader.read(`${root}leases/kube-system/kube-controller-manager`);

@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
 import { defineMethods } from '../rpc/method-table.js';
-import { portSchema, sha256Schema, uint64Schema } from '../schemas/scalars.js';
+import { hexIdSchema, portSchema, sha256Schema, uint64Schema } from '../schemas/scalars.js';
 import { storedSnapshotSchema } from '../schemas/spec/snapshots.js';
 import { keySelectionSchema } from './history-methods.js';
 import { snapshotMethods } from './snapshot-methods.js';
@@ -24,6 +24,10 @@ export const restoreSourceMethods = defineMethods({
         revision: uint64Schema,
         members: z.array(z.object({ name: z.string(), peerURLs: strings.readonly() })).readonly(),
         clusterVersion: z.string().optional(),
+        /** See `readLineage` in the etcd package. Agents of 0.6.0 omit it. */
+        lineage: z
+          .object({ memberIds: z.array(hexIdSchema).readonly(), authRevision: uint64Schema })
+          .optional(),
       }),
       auth: z.strictObject({
         enabled: z.boolean(),

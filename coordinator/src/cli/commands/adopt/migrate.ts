@@ -4,6 +4,7 @@ import type { AuthSettings } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
+import { warningText } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { patronictlHint } from '../../../cluster/patroni/plan/patronictl.js';
@@ -56,13 +57,13 @@ function migrationPlanText(
     `the source runs etcd ${source.version.text} and has ${keyCountText(source.counts[0]!.keys)} (${formatBytes(source.bytes)})`,
     `the target will run etcd ${restore.etcd.version.text}`,
     ...plan.losses,
-    authText(restore.auth.snapshot),
+    authText(restore.auth.after),
     certificateText(certificates),
     ...(certificates === 'rejected'
       ? ["to keep their certificates instead, create the target with the source's CA as pki.etcdCa"]
       : []),
     ...(plan.remaining === undefined ? [] : [plan.remaining]),
-    ...plan.warnings.map((line) => `warning: ${line}`),
+    ...plan.warnings,
   ];
   return [
     `Migration from ${source.endpoint} (cluster ${source.clusterId}) to ${target.name}`,
@@ -86,11 +87,11 @@ function migrationPlanView(
       source: sourceDocument(source),
       keys: source.counts[0]!.keys,
       writers: changes.kind,
-      auth: restore.auth.snapshot,
+      auth: restore.auth.after,
       certificates,
       losses: plan.losses,
       remaining: plan.remaining,
-      warnings: plan.warnings,
+      warnings: plan.warnings.map(warningText),
       steps: plan.steps,
     },
     table: migrationPlanText(plan, observed),

@@ -61,7 +61,7 @@ async function verifyFile(
 ): Promise<CommandView> {
   const { tried, unlisted } = await verifySnapshotFile(cluster, path, on, progress);
   const { backend } = tried;
-  const isFromThisCluster = isSnapshotFromCluster(backend, cluster.nodeAddresses);
+  const isFromThisCluster = await isSnapshotFromCluster(backend, cluster);
   return {
     document: { ...fileDocument(tried), path: name, ofThisCluster: isFromThisCluster },
     table: verifiedSnapshotText(name, tried),

@@ -4,7 +4,8 @@ import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
-import type { CommandView } from '../../../base/view.js';
+import { warning } from '../../../base/advice/warning.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
 import { failedAgentNotes } from '../../../cluster/agents/query-agents.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
@@ -16,11 +17,13 @@ import {
 import type { OpenSnapshot } from '../../../operations/recovery/from-snapshot/pipeline/open-snapshot.js';
 import type { ClusterOperationResult } from '../../../operations/recovery/from-snapshot/pipeline/run-operation.js';
 import type { RestorePlan } from '../../../operations/recovery/from-snapshot/plan/plan-restore.js';
-import type { RestoreUndoPlan } from '../../../operations/recovery/from-snapshot/plan/plan-undo.js';
 import { formatReview } from '../../../operations/recovery/from-snapshot/plan/review-findings.js';
 import { watchingClientsText } from '../../../operations/recovery/from-snapshot/plan/revisions.js';
 import type { RestoreObservation } from '../../../operations/recovery/from-snapshot/restore-change.js';
-import type { RestoreUndoObservation } from '../../../operations/recovery/from-snapshot/undo-change.js';
+import type {
+  RestoreUndoObservation,
+  ReviewedUndoPlan,
+} from '../../../operations/recovery/from-snapshot/undo-change.js';
 import { patroniResumeNotes } from '../../../operations/recovery/locks/plan/lock-report.js';
 import { formatNumberedSteps } from '../../../operations/runner/run-change.js';
 import { endpointHealthLine, memberTable } from '../../output/members.js';
@@ -41,7 +44,7 @@ export function restorePlanText(
       : []),
     ...(plan.bumpRevision === 0 ? [] : [`  the revision will be raised by ${plan.bumpRevision}`]),
     ...(plan.remaining === undefined ? [] : [`  ${plan.remaining}`]),
-    ...plan.warnings.map((line) => `  warning: ${line}`),
+    ...plan.warnings.map(indent),
     ...formatReview(tested.reviewed.findings).map((line) => `  ${line}`),
     'Steps:',
     formatNumberedSteps(plan.steps).replace(/^/gm, ' '),
@@ -49,27 +52,25 @@ export function restorePlanText(
 }
 
 export function undoPlanText(
-  { losses, steps, source, goesBack }: RestoreUndoPlan,
+  { losses, steps, source, warnings }: ReviewedUndoPlan,
   { cluster: { topology }, of, former: { clusterId }, previous, space }: RestoreUndoObservation,
 ): string {
   return [
     `Undo restore ${of} of ${topology.name}: return to ${source === undefined ? `cluster ${clusterId}` : `the data of cluster ${clusterId}`}`,
     ...losses.map((line) => `  ${line}`),
-    '  authentication, users and roles revert to what they were before the restore',
-    ...(goesBack
-      ? [
-          `  warning: etcd will reuse revisions that clients have already seen: stop ${watchingClientsText} first, and start them again afterwards`,
-        ]
-      : []),
+    ...warnings.map(indent),
     ...(previous.kind === 'moveBack' && previous.why !== undefined
       ? [`  to raise the revision instead, first correct this: ${previous.why}`]
       : []),
     ...(space.remaining === undefined ? [] : [`  ${space.remaining}`]),
-    ...space.warnings.map((line) => `  warning: ${line}`),
     ...formatReview(previous.reviewed.findings).map((line) => `  ${line}`),
     'Steps:',
     formatNumberedSteps(steps).replace(/^/gm, ' '),
   ].join('\n');
+}
+
+function indent(text: string): string {
+  return text.replace(/^/gm, '  ');
 }
 
 /** Shows the cluster state after a restore and explains how to roll back. New hosts have no previous data. */
@@ -88,7 +89,7 @@ export function restoredClusterView(
   const previousData = operation.canUndo
     ? `the previous data is kept on every node; to roll back: ${coordinator()} restore undo`
     : 'the previous data is kept on every node, in a quarantine beside or inside the data directory';
-  return {
+  const view: CommandView = {
     document: {
       kind: 'Restore',
       outcome: 'done',
@@ -104,7 +105,7 @@ export function restoredClusterView(
     notes: [
       ...(authDrift === undefined
         ? []
-        : [...authDrift.changes.map((change) => `warning: ${change}`), nextStep(authDrift.next)]),
+        : [...authDrift.changes.map((change) => warning('emergency', change)), nextStep(authDrift.next)]),
       ...unhealthy.map(
         (name) =>
           `${name} was ${operation.kind === 'undo' ? 'rolled back' : 'restored'} but is not healthy: ${refusalAdvice.memberUnhealthy({ node: name }).next}`,
@@ -125,6 +126,7 @@ export function restoredClusterView(
       ...patroniResumeNotes(pausedPatroni, record.edited?.keptPatroniConfig),
     ],
   };
+  return withUnmet(view, authDrift?.isDisabled ? ['the restore could not keep authentication enabled'] : []);
 }
 
 /** Reports that there is no restore to resume. `begin` is the command to suggest for starting a new one. */

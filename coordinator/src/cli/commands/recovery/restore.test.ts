@@ -41,6 +41,8 @@ const flags = {
   skipHashCheck: false,
   moveAside: undefined,
   exact: false,
+  restoreUsers: false,
+  force: false,
   dryRun: true,
   yes: false,
   confirm: undefined,

@@ -302,7 +302,7 @@ async function undoRestore(context: CommandContext, flags: CliOptions<'restore u
   return {
     document: {
       ...plan,
-      ...reviewDocument(observed.previous.reviewed.findings, observed.space.warnings),
+      ...reviewDocument(observed.previous.reviewed.findings, plan.warnings),
       remaining: observed.space.remaining,
       kind: 'RestoreUndoPlan',
       cluster: observed.cluster.topology.name,

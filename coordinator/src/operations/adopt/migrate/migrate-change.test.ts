@@ -49,7 +49,7 @@ async function setUp(options: Partial<MigrateRequest> = {}) {
   vi.spyOn(prototype, 'observe').mockResolvedValue({
     cluster: world.cluster,
     connections: fakeConnections(world.links),
-    auth: { snapshot: auth },
+    auth: { after: auth },
     etcd: { version: parseEtcdVersion('3.5.16') },
     tested: { reviewed: { findings: { locks: { patroni: [] } } } },
   } as never);

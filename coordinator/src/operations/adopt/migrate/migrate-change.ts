@@ -2,6 +2,7 @@
 
 import { systemClock, type UnnamedFile } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { durationText } from '../../../base/durations.js';
 import { authenticationOf } from '../../../cluster/patroni/observe-patroni.js';
@@ -49,6 +50,8 @@ import { agentsWithoutCertificate, observeMigrationTarget, testSourceCertificate
 export interface MigrateRequest {
   readonly source: ForeignConnection;
   readonly replace: boolean;
+  /** Accepts the restore's risks to the target's applications. */
+  readonly force?: boolean;
   /** A dry run only warns about writers, so that it can be used before the applications are stopped. */
   readonly dryRun: boolean;
   /** How long the source must be free of writes before the snapshot. */
@@ -96,7 +99,7 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
       target,
       restore,
       certificates: await testSourceCertificates(connection, maintenance),
-      withoutCertificate: restore.auth.snapshot.enabled
+      withoutCertificate: restore.auth.after.enabled
         ? await agentsWithoutCertificate(restore.connections)
         : [],
       changes: await changesSinceRevision(connection, this.taken.since),
@@ -106,7 +109,7 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
 
   plan({ source, target, changes, patroni, restore, withoutCertificate }: ObservedMigration): RestorePlan {
     if (!this.request.dryRun) requireWritesStopped(changes, patroni);
-    requireNoAuthLockout(restore.auth.snapshot, restore.etcd.version, withoutCertificate, source);
+    requireNoAuthLockout(restore.auth.after, restore.etcd.version, withoutCertificate, source);
     // Omit the restore's warning that the snapshot is from another cluster.
     const plan = this.taken!.change.plan({ ...restore, tested: { ...restore.tested, warnings: [] } });
     const { findings } = restore.tested.reviewed;
@@ -120,7 +123,7 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
       );
     const targetSetup = etcdSetupOf(restore.cluster.topology, {
       versions: [restore.etcd.version],
-      authentication: authenticationOf(restore.auth.snapshot),
+      authentication: authenticationOf(restore.auth.after),
     });
     const writers =
       changes.kind === 'writing'
@@ -133,12 +136,12 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
           ? []
           : [`${target.name} has ${keyCountText(target.keys)}, which will be moved aside`],
       warnings: [
-        ...sourcePatroniWarnings(patroni, targetSetup),
-        ...writers,
-        ...v2KeyWarnings(source),
+        ...[...sourcePatroniWarnings(patroni, targetSetup), ...writers, ...v2KeyWarnings(source)].map(
+          (text) => warning('existing', text),
+        ),
         ...plan.warnings,
         ...reviewWarnings(findings),
-        ...replacedPatroni,
+        ...replacedPatroni.map((text) => warning('requested', text)),
       ],
       steps: [...plan.steps, ...finishMigrationSteps],
     };
@@ -154,7 +157,7 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
     };
   }
 
-  rehearse(plan: RestorePlan, { restore }: ObservedMigration): Promise<string[]> {
+  rehearse(plan: RestorePlan, { restore }: ObservedMigration): Promise<readonly Warning[]> {
     return this.taken!.change.rehearse(plan, restore);
   }
 
@@ -169,7 +172,7 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
       sourceClusterId: source.clusterId,
       revision: snapshot.backend.revision,
       bumpRevision: plan.bumpRevision,
-      auth: restore.auth.snapshot,
+      auth: restore.auth.after,
     };
     await audited.step('record the migration', () => saveMigration(restore.cluster.state, migration));
     const restored = await change.execute(plan, restore, audited);
@@ -183,7 +186,7 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
 
   private async takeSnapshot(state: StateDir, since: string) {
     const { progress } = this.context;
-    const { source, dryRun, settleMs, timeoutMs } = this.request;
+    const { source, dryRun, force = false, settleMs, timeoutMs } = this.request;
     await progress.phase(`Watch the source for writes for ${durationText(settleMs)}`, async () => {
       await systemClock.sleep(settleMs);
       if (!dryRun)
@@ -206,6 +209,8 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
       skipHashCheck: false,
       // The source has stopped writing, so its applications lose nothing and their keys must stay identical.
       exact: true,
+      force,
+      dryRun,
       timeoutMs,
     };
     return { snapshot, since, change: new RestoreChange(this.context, restore) };

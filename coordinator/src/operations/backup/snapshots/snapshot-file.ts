@@ -7,23 +7,26 @@ import {
   type BackendSummary,
   BoltError,
   type EtcdVersion,
+  hasFounded,
+  type Lineage,
   minorOf,
   parseEtcdVersion,
   type ReadAt,
   readBackend,
+  readLineage,
   replayMemberName,
   SnapshotDigest,
 } from '@etcd-agent/etcd';
 import { allocatePage } from '@etcd-agent/platform';
 import type { AgentMethods, RpcResult } from '@etcd-agent/protocol';
-import { snapshotBytesMax } from '@etcd-agent/protocol';
+import { previousClustersMax, snapshotBytesMax, withoutForeignClusters } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import { localDisk } from '../../../base/local-disk.js';
 import { system } from '../../../base/system.js';
-import type { NodeAddress } from '../../../store/topology/node-addresses.js';
+import { type Cluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { refusePackedFile } from './packed-file.js';
 import { statIfExists } from './stat-if-exists.js';
 
@@ -41,7 +44,7 @@ export interface SnapshotFile {
   readonly sha256: string;
   /** The checksum status. `none` means that the file is a raw copy of a member's database, which has no checksum. */
   readonly seal: 'right' | 'none';
-  readonly backend: BackendSummary;
+  readonly backend: BackendSummary & { readonly lineage?: Lineage };
 }
 
 export class DamagedSnapshotFailure extends Failure {}
@@ -78,7 +81,8 @@ export async function checkSnapshotFile(file: string): Promise<SnapshotFile> {
       'its SHA-256 checksum does not match: the file is corrupt, truncated or not a snapshot',
       refusalAdvice.snapshotAltered(),
     );
-  return { path, ...sum, seal, backend: await readSnapshotBackend(path) };
+  const backend = { ...(await readSnapshotBackend(path)), lineage: await readSnapshot(path, readLineage) };
+  return { path, ...sum, seal, backend };
 }
 
 export function optimizeScansOf(bytes: number): void {
@@ -117,18 +121,25 @@ export async function readSnapshot<T>(path: string, read: (readAt: ReadAt) => Pr
 }
 
 /**
- * Checks whether the snapshot came from this cluster by looking for a matching peer URL. Member IDs cannot be used,
- * because repairs and restores change them.
+ * Checks whether the snapshot came from this cluster, even from before a repair, a restore or an address change. The peer
+ * URLs decide only if the IDs are unknown, because a new cluster can reuse them.
  */
-export function isSnapshotFromCluster(
-  { members }: SnapshotBackend,
-  nodeAddresses: readonly NodeAddress[],
-): boolean {
-  const urls = new Set(nodeAddresses.map(({ peerURL }) => peerURL));
+export async function isSnapshotFromCluster(
+  { members, lineage }: SnapshotBackend,
+  { state, nodeAddresses }: Pick<Cluster, 'state' | 'nodeAddresses'>,
+): Promise<boolean> {
   // A replay replaces the members. Its base was checked when it was selected.
-  return members.some(
-    ({ name, peerURLs }) => name === replayMemberName || peerURLs.some((url) => urls.has(url)),
-  );
+  if (members.some(({ name }) => name === replayMemberName)) return true;
+  const record = await readClusterRecord(state);
+  if (record !== undefined && lineage !== undefined) {
+    if (record.members.some(({ memberId }) => lineage.memberIds.includes(memberId))) return true;
+    const clusterIds = [record, ...withoutForeignClusters(record.previous)].map(({ clusterId }) => clusterId);
+    const isOwn = hasFounded(lineage.memberIds, clusterIds);
+    // A full list may have dropped the snapshot's cluster.
+    if (isOwn === true || (isOwn === false && record.previous.length < previousClustersMax)) return isOwn;
+  }
+  const urls = new Set(nodeAddresses.map(({ peerURL }) => peerURL));
+  return members.some(({ peerURLs }) => peerURLs.some((url) => urls.has(url)));
 }
 
 /**

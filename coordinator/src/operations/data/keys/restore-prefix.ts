@@ -264,9 +264,9 @@ export class RestorePrefixChange implements Change<Observed, number, KeyRestoreR
           `Patroni cluster ${prefix} has lost its configuration, and will be restored paused`,
         ),
       ),
-      ...(backend === undefined || isSnapshotFromCluster(backend, cluster.nodeAddresses)
+      ...(backend === undefined || (await isSnapshotFromCluster(backend, cluster))
         ? []
-        : [warning('requested', 'the snapshot is from another cluster, or predates an address change')]),
+        : [warning('requested', 'the snapshot is from another cluster')]),
     ];
     const pausedPatroni = [...postgresKeys.paused];
     return {

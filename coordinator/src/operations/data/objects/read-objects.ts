@@ -70,7 +70,7 @@ export async function readKubernetesObjects(
     snapshot?.requireUnchanged();
     requireIntactTarget(request, objects);
     const isFromOtherCluster =
-      snapshot !== undefined && !isSnapshotFromCluster(snapshot.file.backend, cluster.nodeAddresses);
+      snapshot !== undefined && !(await isSnapshotFromCluster(snapshot.file.backend, cluster));
     // The directories are those of the keys that the agent could parse.
     const earlier = directories
       ? await listUnparsedKeys(keyClient, target.root, sourceRevision)

@@ -1,10 +1,12 @@
 /** The `data restore` operation for Kubernetes objects. Unlike a prefix, they are compared again after the prompt. */
+
 import { type GuardedPut, kubernetes } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { rerunCommand } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { PhaseReporter } from '../../../base/progress.js';
+import { ControllerLeaseWatch } from '../../../cluster/members/controller-lease.js';
 import type { AuditedSteps, Change, ChangeOutline } from '../../runner/change.js';
 import { formatKey } from '../keys/key-text.js';
 import { type EtcdRequestLimits, etcdRequestLimits, txnBytesPerKey } from '../keys/plan/restore-plan.js';
@@ -21,7 +23,6 @@ type Plan = kubernetes.RestorePlan;
 
 /** Watches normally deliver a write within milliseconds. */
 const watchDelayMs = 2_000;
-const leasePollMs = 500;
 
 export class RestoreObjectsChange implements Change<Plan, Plan, KeyRestoreResult> {
   readonly action = 'data restore';
@@ -31,7 +32,7 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeyRestoreResult
   private readonly reader: kubernetes.LiveKeyReader;
   private readonly limits: EtcdRequestLimits;
   private isShown = false;
-  private idleLeaseRevision: string | undefined;
+  private readonly controllerLease = new ControllerLeaseWatch();
 
   /** @param show receives the first plan; undefined in a dry run, which does not check the controller manager */
   constructor(
@@ -111,7 +112,7 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeyRestoreResult
     }
     const plan = kubernetes.planRestore(objects, live, (decisions) => this.fitsTransaction(decisions));
     const risks = [...plan.risks];
-    if (isFromOtherCluster) risks.push('the snapshot is from another cluster, or predates an address change');
+    if (isFromOtherCluster) risks.push('the snapshot is from another cluster');
     if (
       plan.hazard !== undefined &&
       (await kubernetes.readControllerLease(this.reader, target.root)) === undefined
@@ -128,23 +129,14 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeyRestoreResult
     return decisions.length <= this.limits.operations && bytes <= this.limits.bytes;
   }
 
-  /** Watches the Lease for its duration, which does not depend on any host's clock. */
-  private async requireIdleLease(hazard: string, { note }: PhaseReporter): Promise<void> {
-    const read = () => kubernetes.readControllerLease(this.reader, this.selection.target.root);
-    const first = await read();
-    if (first === undefined || first.modRevision === this.idleLeaseRevision) return;
-    note(`watching its Lease for ${first.durationMs / 1_000} s`);
-    for (let waitedMs = 0; waitedMs < first.durationMs; waitedMs += leasePollMs) {
-      await systemClock.sleep(leasePollMs);
-      if ((await read())?.modRevision !== first.modRevision)
-        throw new Failure({
-          exit: 'refused',
-          what: 'the Kubernetes controller manager is running',
-          cause: hazard,
-          next: `${kubernetes.stopControllersAdvice}\nthen: ${rerunCommand()}`,
-        });
-    }
-    this.idleLeaseRevision = first.modRevision;
+  private async requireIdleLease(hazard: string, report: PhaseReporter): Promise<void> {
+    if (await this.controllerLease.isRenewed(this.reader, this.selection.target.root, report))
+      throw new Failure({
+        exit: 'refused',
+        what: 'the Kubernetes controller manager is running',
+        cause: hazard,
+        next: `${kubernetes.stopControllersAdvice}\nthen: ${rerunCommand()}`,
+      });
   }
 
   private async write(

@@ -19,6 +19,7 @@ import { withOpenSnapshot } from './pipeline/open-snapshot.js';
 import { snapshotQuarantine } from './pipeline/quarantine-snapshot.js';
 import type { QuarantinedData, Reviewed, SnapshotReview } from './pipeline/review.js';
 import { reviewLossless, reviewSnapshot, reviewUnreadable } from './pipeline/review.js';
+import type { AuthRequest } from './pipeline/review-auth.js';
 import type { PreparedSnapshot } from './pipeline/stages.js';
 import { deliverSnapshot } from './pipeline/stages.js';
 import { type RestoreFacts, requireRestorable } from './plan/plan-restore.js';
@@ -27,6 +28,9 @@ import { requireUndoable } from './plan/plan-undo.js';
 export interface RestoreUndoTarget extends PreviousDataTarget {
   readonly record: ClusterRecord;
   readonly etcd: EtcdVersion;
+  readonly auth: AuthRequest;
+  /** Whether the plan also refuses if etcd would lack its reserve of disk space. */
+  readonly keepsReserve: boolean;
 }
 
 export type PreRestoreData =
@@ -88,7 +92,7 @@ async function choosePreRestoreData(
       progress,
       hostedSource(context, { link, snapshot }),
       async (opened) => {
-        review = await reviewSnapshot(cluster, progress, opened, exact);
+        review = await reviewSnapshot(cluster, progress, opened, exact, { auth: target.auth });
         const unedited = review.approveUnedited(quarantines);
         if (unedited !== undefined && !prefersSnapshot) return { kind: 'moveBack', reviewed: unedited };
         const { nodes } = await planUndoFromSnapshot(target, {
@@ -146,11 +150,11 @@ async function wasDisputed({ connections, facts }: RestoreUndoTarget): Promise<b
 
 /** Plans the restore of the previous data's snapshot. */
 export async function planUndoFromSnapshot(
-  { cluster, record, connections, etcd, facts: { without } }: RestoreUndoTarget,
+  { cluster, record, connections, etcd, keepsReserve, facts: { without } }: RestoreUndoTarget,
   snapshot: Pick<RestoreFacts['snapshot'], 'bytes' | 'holder' | 'content'>,
 ) {
   const observed = await observeForRestore(cluster, record, connections, etcd);
-  const facts = { ...observed, without, snapshot: { ...observed.snapshot, ...snapshot } };
+  const facts = { ...observed, without, keepsReserve, snapshot: { ...observed.snapshot, ...snapshot } };
   return {
     ...requireRestorable(facts, 'cannot restore a snapshot of the previous data'),
     revisions: facts.revisions,

@@ -115,10 +115,24 @@ it("does not send the previous cluster's auth token, which would block a restore
   expect(await client.alarms()).toEqual([]);
 });
 
-it('reports that the restored data has authentication disabled', async () => {
+it('refuses to disable authentication, and reports it if the operator insists', async () => {
+  fake.nodes[0].fail('snapshot.readBinary');
   fake.isAuthEnabled = true;
   fake.nodes[0].before['operation.place'] = () => Object.assign(fake, { isAuthEnabled: false });
-  expect((await fake.run(await restore())).authDrift?.changes).toHaveLength(1);
+  await expect(fake.plan(await restore())).rejects.toMatchObject({
+    parts: { where: [expect.stringContaining('authentication would be disabled')] },
+  });
+  expect((await fake.run(await restore({ force: true }))).authDrift).toMatchObject({ isDisabled: true });
+});
+
+it('does not mistake a snapshot of an earlier cluster at the same addresses for its own', async () => {
+  const { peerURL } = fake.nodes[0].nodeAddress;
+  const lineage = { memberIds: ['a'.repeat(16)], authRevision: '1' };
+  const backend = { revision: '500', members: [{ name: 'etcd0', peerURLs: [peerURL] }], lineage };
+  fake.nodes[0].amend('snapshot.describe', { backend });
+  const { plan } = await fake.plan(await restore());
+  expect(plan.warnings).toEqual([expect.stringContaining('from another cluster, whose data replaces all')]);
+  expect(plan.losses.join()).toContain('all of its data will be replaced');
 });
 
 it.each<[string, (node: FakeNode) => unknown, string]>([

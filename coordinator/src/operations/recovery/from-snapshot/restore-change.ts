@@ -1,20 +1,19 @@
 /** Restores a cluster from a snapshot, replacing its current data. */
 
-import { type AuthSettings, effectiveQuota } from '@etcd-agent/etcd';
+import { effectiveQuota } from '@etcd-agent/etcd';
 import { describeDefect } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { describeUnreadBackups, findUnreadBackups } from '../../../cluster/agents/available-snapshots.js';
-import { expectedAuth } from '../../../cluster/auth/auth-drift.js';
-import type { KnownAuthSettings } from '../../../cluster/auth/plan/authentication.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
+import { ControllerLeaseWatch } from '../../../cluster/members/controller-lease.js';
 import { desiredNodes, readLostClusterRecord } from '../../../cluster/record/bootstrapped-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { resumeRestoreCommand } from '../../../cluster/record/unfinished-restore.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
-import { readLogin } from '../../../store/ca/etcd-login-file.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { Omission } from '../../backup/history/writes-after-snapshot.js';
 import { isSnapshotTooNewFor, refuseNewerSnapshot } from '../../backup/snapshots/snapshot-file.js';
@@ -23,23 +22,34 @@ import type { AuditedSteps, Change, ChangeOutline, ResourceScope } from '../../r
 import { readRecordAllowingRollback, requireDataMovedBack } from './abandon-rollback.js';
 import { linksForNodes, observeForRestore, observeUnmanagedData } from './observe.js';
 import type { OpenSnapshot } from './pipeline/open-snapshot.js';
-import { recordAuthSettings } from './pipeline/record.js';
+import { isAuthUnchanged, observeAuth } from './pipeline/review-auth.js';
 import type { ClusterOperationResult } from './pipeline/run-operation.js';
 import { operationAuditDetails } from './pipeline/run-operation.js';
 import type { PreparedSnapshot } from './pipeline/stages.js';
 import { installData, isStillCurrent, prepareSnapshot } from './pipeline/stages.js';
 import { forecastDiskSpace } from './pipeline/working-copies.js';
-import { authWarnings, requireLoginUser } from './plan/authentication.js';
+import {
+  type AuthFacts,
+  type AuthReview,
+  authRecordAfter,
+  authRisks,
+  authWarnings,
+  describeUsers,
+  requireLoginUser,
+} from './plan/authentication.js';
 import type { RestoreEtcdChoice } from './plan/choose-etcd.js';
-import type { SpaceOutlook } from './plan/disk-space.js';
+import { type SpaceOutlook, spaceWarnings } from './plan/disk-space.js';
 import { refuseOutdatedLatest } from './plan/outdated-latest.js';
 import type { RestoreFacts, RestorePlan } from './plan/plan-restore.js';
 import { requireRestorable } from './plan/plan-restore.js';
 import type { OriginalRestoreOptions } from './plan/rerun.js';
+import { v2KeyRisks } from './plan/review-findings.js';
 import { revisionHistoryAfterRestore, stopWatchersWarning } from './plan/revisions.js';
+import { type RunningClients, refuseRisks, runningClientRisks } from './plan/risks.js';
 import { unmanagedDataConfirmation } from './plan/unmanaged-data.js';
 import { observeRestoreEtcd, savePreviousEtcdBinaries } from './restore-etcd.js';
-import { observeSnapshotOrigin } from './snapshot-origin.js';
+import { observeRunningClients } from './running-clients.js';
+import { observeSnapshotOrigin, type SnapshotOrigin } from './snapshot-origin.js';
 
 export interface RestoreRequest extends Pick<OriginalRestoreOptions, 'alias' | 'pinnedAlias'> {
   readonly snapshot: OpenSnapshot;
@@ -49,6 +59,12 @@ export interface RestoreRequest extends Pick<OriginalRestoreOptions, 'alias' | '
   readonly skipHashCheck: boolean;
   /** Restores Patroni's keys unchanged. */
   readonly exact?: boolean;
+  /** Restores the snapshot's users instead of keeping the current ones. */
+  readonly restoreUsers?: boolean;
+  /** Accepts the risks to applications. */
+  readonly force?: boolean;
+  /** A dry run ignores the running clients, so that it can be used before they are stopped. */
+  readonly dryRun?: boolean;
   readonly timeoutMs: number;
   /** Set if the command can ask to move unmanaged data aside. `clusterIds` is the value of `--move-aside`. */
   readonly consent?: { readonly clusterIds: string | undefined };
@@ -60,9 +76,11 @@ export interface RestoreObservation {
   readonly connections: AgentConnections;
   readonly etcd: RestoreEtcdChoice;
   readonly facts: RestoreFacts;
-  readonly auth: { readonly before: KnownAuthSettings | undefined; readonly snapshot: AuthSettings };
+  readonly auth: AuthReview;
+  /** Undefined without a quorum, and in a dry run. */
+  readonly clients: RunningClients | undefined;
   readonly tested: PreparedSnapshot &
-    Awaited<ReturnType<typeof observeSnapshotOrigin>> & { readonly space: SpaceOutlook };
+    SnapshotOrigin & { readonly space: SpaceOutlook; readonly authFacts: AuthFacts };
 }
 
 const refused = 'cannot start the restore';
@@ -77,6 +95,7 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
     operationAuditDetails;
   /** The cached result of the test restore, which is too slow to repeat when the plan is recomputed. */
   private tested: RestoreObservation['tested'] | undefined;
+  private readonly controllerLease = new ControllerLeaseWatch();
 
   constructor(
     private readonly context: CommandContext,
@@ -86,6 +105,7 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
   async observe(scope: ResourceScope): Promise<RestoreObservation> {
     const { stateDir, progress } = this.context;
     const { snapshot, without, bumpRevision, skipHashCheck, exact = false, consent } = this.request;
+    const { restoreUsers = false, force = false, dryRun = false } = this.request;
     const cluster = await openCluster(stateDir);
     const record = await readRecordForRestore(cluster);
     const connections = await scope.agents(cluster, cluster.nodeAddresses);
@@ -110,12 +130,22 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
         isSnapshotForeign: this.tested?.isForeign === true,
       };
     };
-    if (this.tested === undefined || !(await isStillCurrent(cluster, this.tested, links))) {
-      const inspected = await progress.phase('Inspect the nodes', observeFacts);
-      requireRestorable(inspected, refused);
-      refuseOutdatedLatest(this.request, inspected.nodes);
+    const inspect = () => Promise.all([observeFacts(), observeAuth(cluster, record)]);
+    const [inspected, authFacts] = await (this.tested === undefined
+      ? progress.phase('Inspect the nodes', inspect)
+      : inspect());
+    const hasQuorum = authFacts.live !== undefined;
+    let facts = inspected;
+    if (
+      this.tested === undefined ||
+      !isAuthUnchanged(this.tested.authFacts, authFacts) ||
+      !(await isStillCurrent(cluster, this.tested, links))
+    ) {
+      requireRestorable({ ...facts, keepsReserve: hasQuorum && !force }, refused);
+      refuseOutdatedLatest(this.request, facts.nodes);
+      const auth = { record, facts: authFacts, restoreUsers };
       const prepared = await prepareSnapshot(
-        { cluster, progress, links, binary: etcd.change?.program },
+        { cluster, progress, links, binary: etcd.change?.program, auth },
         snapshot,
         exact,
       );
@@ -124,43 +154,60 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
       );
       const unread = describeUnreadBackups(await findUnreadBackups(cluster.topology, links));
       const space = await forecastDiskSpace(links, snapshot.copy.bytes);
-      this.tested = { ...prepared, ...origin, space, warnings: [...origin.warnings, ...unread] };
+      const warnings = [...origin.warnings, ...unread.map((text) => warning('unknown', text))];
+      this.tested = { ...prepared, ...origin, space, authFacts, warnings };
+      facts = await observeFacts();
     }
-    const [facts, before] = await Promise.all([observeFacts(), expectedAuth(cluster, record)]);
-    if (cluster.topology.etcd.clientCertificates !== undefined)
-      requireLoginUser(snapshot.auth, (await readLogin(cluster.state))?.name);
+    const clients =
+      hasQuorum && !dryRun ? await observeRunningClients(cluster, progress, this.controllerLease) : undefined;
     return {
       cluster,
       record,
       connections,
       etcd,
       facts,
-      auth: { before, snapshot: snapshot.auth },
+      auth: this.tested.reviewed.findings.auth!,
+      clients,
       tested: this.tested,
     };
   }
 
-  plan({ facts, tested, auth, etcd }: RestoreObservation): RestorePlan {
+  plan({ facts, tested, auth, clients, etcd }: RestoreObservation): RestorePlan {
     const plan = requireRestorable(facts, refused);
     refuseOutdatedLatest(this.request, facts.nodes);
-    const { name, defect } = this.request.snapshot;
+    const { snapshot, bumpRevision, force = false } = this.request;
+    const { name, defect } = snapshot;
+    const {
+      authFacts,
+      space,
+      reviewed: { findings },
+    } = tested;
+    requireLoginUser(auth.after, authFacts.login);
+    const hasQuorum = authFacts.live !== undefined;
+    const risks = [
+      // `--bump-revision` asks for that revision.
+      ...runningClientRisks(clients, findings.locks, plan.goesBack && bumpRevision === undefined),
+      ...authRisks(authFacts, auth, etcd.version),
+      ...(hasQuorum ? [...v2KeyRisks(findings), ...space.shortage] : []),
+    ];
     return {
       ...plan,
-      losses: [...plan.losses, ...tested.losses],
-      remaining: tested.space.remaining,
+      losses: [...plan.losses, ...tested.losses, ...describeUsers(auth)],
+      remaining: space.remaining,
       warnings: [
-        ...(defect === undefined ? [] : [`${name} ${describeDefect(defect)}`]),
+        ...refuseRisks(refused, risks, force),
+        ...(defect === undefined ? [] : [warning('requested', `${name} ${describeDefect(defect)}`)]),
         ...plan.warnings,
         ...tested.warnings,
-        ...tested.space.warnings,
-        ...authWarnings(auth.before, auth.snapshot, etcd.version),
+        ...spaceWarnings(space, hasQuorum),
+        ...authWarnings(authFacts, auth, etcd.version),
       ],
     };
   }
 
   outline(
     { nodes, steps, losses, goesBack }: RestorePlan,
-    { cluster, record, etcd, facts }: RestoreObservation,
+    { cluster, record, etcd, facts, auth }: RestoreObservation,
   ): ChangeOutline {
     const { name } = cluster.topology;
     const { clusterId, generation } = record;
@@ -176,6 +223,8 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
         alias: this.request.alias,
         pinnedAlias: this.request.pinnedAlias,
         exact: this.request.exact,
+        wasAuthEnabled: auth.before?.enabled,
+        replacesUsers: auth.source !== 'current' && auth.after.enabled,
         restoredRevision: this.request.snapshot.backend.revision,
       },
       resume: resumeRestoreCommand,
@@ -190,7 +239,7 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
   async rehearse(
     { nodes }: RestorePlan,
     { cluster: { topology }, connections, etcd }: RestoreObservation,
-  ): Promise<string[]> {
+  ): Promise<readonly Warning[]> {
     if (etcd.change === undefined) return [];
     const { program } = etcd.change;
     return rehearseTopology(this.context, {
@@ -216,7 +265,6 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
       await audited.step('record the installed etcd version', () =>
         savePreviousEtcdBinaries(cluster.state, id, change.from),
       );
-    await recordAuthSettings(cluster, observed.auth.before, audited);
     return installData(
       { cluster, connections, progress, cancellation, audited, timeoutMs },
       {
@@ -224,6 +272,7 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
         etcdVersion: etcd.version.text,
         switchTo: change?.to,
         reviewed: tested.reviewed,
+        auth: authRecordAfter(tested.authFacts, observed.auth),
         revisions: revisionHistoryAfterRestore(facts.revisions, tested.content.revision, bumpRevision),
         command: resumeRestoreCommand,
         nodes,

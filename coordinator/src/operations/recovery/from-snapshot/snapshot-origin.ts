@@ -11,6 +11,7 @@ import {
 } from '@etcd-agent/etcd';
 import type { SnapshotContent } from '@etcd-agent/protocol';
 import { dbLoadMsPerByte } from '@etcd-agent/protocol';
+import { warning } from '../../../base/advice/warning.js';
 import { system } from '../../../base/system.js';
 import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -27,40 +28,51 @@ const responseMsMax = 3_000;
 const hashMsMin = 60_000;
 const quickHashBytesMax = 4 * 1024 ** 2;
 
+export type SnapshotOrigin = Pick<RestorePlan, 'losses' | 'warnings'> & { readonly isForeign?: true };
+
 /** Checks whether the snapshot was taken from this cluster, and returns messages to show with the plan. */
 export async function observeSnapshotOrigin(
   cluster: Cluster,
   { revisions }: ClusterRecord,
   { backend, isScheduled }: OpenSnapshot,
   { reviewed, content }: PreparedSnapshot,
-): Promise<Pick<RestorePlan, 'losses' | 'warnings'> & { readonly isForeign?: true }> {
+): Promise<SnapshotOrigin> {
+  const isFromCluster = await isSnapshotFromCluster(backend, cluster);
+  const isSalvaged = backend.members.some(({ name }) => name === salvageMemberName);
+  if (!isFromCluster && !isSalvaged && backend.lineage !== undefined)
+    return foreign("the snapshot is from another cluster, whose data replaces all of this cluster's");
   // An agent's own snapshot or replay can conflict with the cluster only if a restore has reused revisions.
   const isOwn = isScheduled || backend.members.some(({ name }) => name === replayMemberName);
   const isKnown = isOwn && revisions?.repeated !== true;
   // No member has ever had the last revision of an edited snapshot.
   const same =
-    isKnown || reviewed.data.edited !== undefined ? undefined : await isOfThisCluster(cluster, content);
+    isKnown || (reviewed.data.edited !== undefined && content.revision !== backend.revision)
+      ? undefined
+      : await isOfThisCluster(cluster, content);
   if (same?.equal === true)
     return {
       losses: [`the snapshot is from this cluster: ${same.node} had identical keys at that revision`],
       warnings: [],
     };
-  // The KV hashes cannot always be compared, for example after a compaction or a restore. In that case, use the member
-  // addresses in the snapshot to determine whether it came from this cluster.
-  if (same === undefined && isSnapshotFromCluster(backend, cluster.nodeAddresses))
-    return { losses: [], warnings: [] };
-  if (same === undefined && backend.members.some(({ name }) => name === salvageMemberName))
+  // The KV hashes cannot always be compared, for example after a compaction or a restore.
+  if (same === undefined && isFromCluster) return { losses: [], warnings: [] };
+  if (same === undefined && isSalvaged)
     return {
       losses: [
         'a salvaged snapshot does not name its cluster: make sure that the data directory was from this one',
       ],
       warnings: [],
     };
-  const warning =
+  return foreign(
     same === undefined
       ? 'no member address in the snapshot matches these nodes: the snapshot is from another cluster, or predates an address change'
-      : `${same.node} had different keys at revision ${content.revision}: the snapshot is from another cluster, or this cluster's history has diverged from it`;
-  return { losses: [], warnings: [warning], isForeign: true };
+      : `${same.node} had different keys at revision ${content.revision}: the snapshot is from another cluster, or this cluster's history has diverged from it`,
+  );
+}
+
+/** The operator has named the snapshot, and confirms that it replaces all data. */
+function foreign(text: string): SnapshotOrigin {
+  return { losses: [], warnings: [warning('requested', text)], isForeign: true };
 }
 
 /**

@@ -17,7 +17,7 @@ beforeEach(async () => {
   fake = await FakeCluster.create();
 });
 
-const undo = (request: { without?: string[]; exact?: boolean } = {}) =>
+const undo = (request: { without?: string[]; exact?: boolean; force?: boolean } = {}) =>
   undoRestoreChange(fake.context, { without: [], timeoutMs: 100, ...request });
 const method = async (change = undo()) => (await fake.plan(change)).observed.previous.kind;
 const dispute = (clusterId = originalClusterId) => fake.nodes[2].amend('heal.dispute', { clusterId });
@@ -43,7 +43,7 @@ describe('after a finished restore', () => {
     dispute('f'.repeat(16));
     fake.isAuthEnabled = true;
     fake.nodes[0].before['operation.place'] = () => Object.assign(fake, { isAuthEnabled: false });
-    const change = undo();
+    const change = undo({ force: true });
     const { plan, observed, execute } = await fake.plan(change);
     expect(change).toMatchObject({
       interruptsMembers: true,

@@ -1,13 +1,14 @@
 /** Undoes the most recent restore, using the quarantined pre-restore data. */
 
 import { featuresOf } from '@etcd-agent/etcd';
-import { rerunCommand } from '../../../base/advice/suggested-commands.js';
+import { coordinator, rerunCommand } from '../../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { oldestInstalledVersion } from '../../../cluster/agents/etcd-versions.js';
-import { expectedAuth } from '../../../cluster/auth/auth-drift.js';
+import type { AuthRecord } from '../../../cluster/auth/auth-drift.js';
 import { isLoginNewerThan } from '../../../cluster/auth/etcd-login.js';
-import type { KnownAuthSettings } from '../../../cluster/auth/plan/authentication.js';
+import { ControllerLeaseWatch } from '../../../cluster/members/controller-lease.js';
 import { patronictlCommand, patronictlHint } from '../../../cluster/patroni/plan/patronictl.js';
 import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
@@ -23,46 +24,67 @@ import type { StateDir } from '../../../store/state/state-dir.js';
 import { rehearseTopology } from '../../rehearsal/rehearse.js';
 import type { Change, ResourceScope } from '../../runner/change.js';
 import { linksForNodes, observeForUndo, observeRevisions } from './observe.js';
-import { readBootstrappedRecord, readRecordBeforeOperation, recordAuthSettings } from './pipeline/record.js';
+import {
+  readBootstrappedRecord,
+  readOriginalRestoreOptions,
+  readRecordBeforeOperation,
+} from './pipeline/record.js';
+import { type AuthRequest, isAuthUnchanged, observeAuth } from './pipeline/review-auth.js';
 import type { ClusterOperationContext, ClusterOperationResult } from './pipeline/run-operation.js';
 import { operationAuditDetails } from './pipeline/run-operation.js';
 import type { PreparedSnapshot } from './pipeline/stages.js';
 import { installData, isStillCurrent } from './pipeline/stages.js';
 import { forecastDiskSpace } from './pipeline/working-copies.js';
 import { loginUserMissingAdvice } from './plan/advice.js';
-import type { SpaceOutlook } from './plan/disk-space.js';
+import {
+  authRecordAfter,
+  authRisks,
+  authWarnings,
+  describeUsers,
+  expectedAuth,
+  unconfirmedAuth,
+} from './plan/authentication.js';
+import { type SpaceOutlook, spaceWarnings } from './plan/disk-space.js';
 import {
   type RestoreUndoFacts,
   type RestoreUndoPlan,
   requireUndoable,
   undoRefusedMessage,
 } from './plan/plan-undo.js';
-import { revisionHistoryAfterRestore, stopWatchersWarning } from './plan/revisions.js';
+import { v2KeyRisks } from './plan/review-findings.js';
+import { revisionHistoryAfterRestore, stopWatchersWarning, watchingClientsText } from './plan/revisions.js';
+import { type Risk, type RunningClients, refuseRisks, runningClientRisks } from './plan/risks.js';
 import {
   type PreRestoreData,
   planUndoFromSnapshot,
   preparePreRestoreData,
   type RestoreUndoTarget,
 } from './pre-restore-data.js';
+import type { RestoreRequest } from './restore-change.js';
 import { readPreviousEtcdBinaries } from './restore-etcd.js';
+import { observeRunningClients } from './running-clients.js';
 
 export type RestoreUndoObservation = Awaited<ReturnType<typeof observe>> & {
   readonly previous: PreRestoreData;
   readonly space: SpaceOutlook;
+  /** Undefined without a quorum, and in a dry run. */
+  readonly clients: RunningClients | undefined;
 };
 
-interface UndoRequest {
-  readonly without: readonly string[];
-  /** Restores Patroni's keys unchanged. */
-  readonly exact?: boolean;
-  readonly timeoutMs: number;
-}
+export type ReviewedUndoPlan = RestoreUndoPlan & { readonly warnings: readonly Warning[] };
+
+type UndoRequest = Pick<
+  RestoreRequest,
+  'without' | 'exact' | 'restoreUsers' | 'force' | 'dryRun' | 'timeoutMs'
+>;
 
 export function undoRestoreChange(
   command: CommandContext,
-  { without, exact = false, timeoutMs }: UndoRequest,
-): Change<RestoreUndoObservation, RestoreUndoPlan, ClusterOperationResult> {
+  request: UndoRequest,
+): Change<RestoreUndoObservation, ReviewedUndoPlan, ClusterOperationResult> {
   const { stateDir, progress, cancellation } = command;
+  const { without, exact = false, force = false, dryRun = false, timeoutMs } = request;
+  const controllerLease = new ControllerLeaseWatch();
   let last: RestoreUndoObservation | undefined;
   return {
     action: loggedActions.restoreUndo,
@@ -71,7 +93,7 @@ export function undoRestoreChange(
     excludesMaintenance: true,
     duringAdoption: 'refused',
     async observe(scope) {
-      const target = await observe(scope, stateDir, without);
+      const target = await observe(scope, stateDir, request);
       const isReusable = last !== undefined && (await isStillPrepared(last, target));
       const previous = isReusable ? last!.previous : await preparePreRestoreData(command, target, exact);
       const links = target.connections.links.filter(({ nodeAddress }) => !without.includes(nodeAddress.name));
@@ -79,7 +101,11 @@ export function undoRestoreChange(
         links,
         previous.kind === 'snapshot' ? previous.reviewed.data.copy.bytes : 0,
       );
-      last = { ...target, previous, space };
+      const checksClients = target.auth.facts.live !== undefined && !dryRun;
+      const clients = checksClients
+        ? await observeRunningClients(target.cluster, progress, controllerLease)
+        : undefined;
+      last = { ...target, previous, space, clients };
       return last;
     },
     plan(observed) {
@@ -91,7 +117,16 @@ export function undoRestoreChange(
         canBump: facts.canBump && hasSnapshot,
       });
       if (plan.source === undefined && !exact) refuseExposedPatroni(observed);
-      return plan;
+      if (plan.source === undefined) refuseRemovedNodes(plan, observed);
+      const { auth } = previous.reviewed.findings;
+      return {
+        ...plan,
+        losses: [...plan.losses, ...(auth === undefined ? [] : describeUsers(auth))],
+        warnings: [
+          ...refuseRisks(undoRefusedMessage, undoRisks(plan, observed), force),
+          ...undoWarnings(plan, observed),
+        ],
+      };
     },
     outline({ nodes, steps, losses, goesBack }, { cluster, record, of }) {
       const { name } = cluster.topology;
@@ -106,7 +141,7 @@ export function undoRestoreChange(
       return { nodes, steps, before, resume: resumeRestoreCommand, confirmation: { question, name } };
     },
     async rehearse({ nodes }, { cluster, connections, switchTo }) {
-      const warnings: string[] = [];
+      const warnings: Warning[] = [];
       for (const { node, program } of switchTo?.nodes.filter(({ node }) => nodes.includes(node)) ?? []) {
         const rehearsal = {
           connections,
@@ -122,13 +157,13 @@ export function undoRestoreChange(
     async execute({ nodes, goesBack }, observed, audited) {
       const { cluster, record, connections, former, revisions, etcd, switchTo, previous } = observed;
       const context = { cluster, connections, progress, cancellation, audited, timeoutMs };
-      const auth = await expectedAuth(cluster, record);
+      const auth = authRecordAfterUndo(observed);
       if (previous.kind === 'snapshot') return undoByRestoring(context, observed, previous, auth);
-      await recordAuthSettings(cluster, auth, audited);
       // If the restored cluster never served requests, no client has seen its revisions, so ignore them.
       const { highest } = goesBack ? revisions : (record.revisions ?? revisions);
       return installData(context, {
         reviewed: previous.reviewed,
+        auth,
         before: record,
         command: resumeRestoreCommand,
         nodes,
@@ -142,7 +177,8 @@ export function undoRestoreChange(
   };
 }
 
-async function observe(scope: ResourceScope, stateDir: string, without: readonly string[]) {
+async function observe(scope: ResourceScope, stateDir: string, request: UndoRequest) {
+  const { without, restoreUsers = false, force = false } = request;
   const cluster = await openCluster(stateDir);
   const { state, nodeAddresses } = cluster;
   for (const node of without) nodeAddressOf(cluster, node, 'restore undo --without');
@@ -164,12 +200,22 @@ async function observe(scope: ResourceScope, stateDir: string, without: readonly
   const connections = await scope.agents(cluster, nodeAddresses);
   const desired = desiredNodes(nodeAddresses, previousRecord);
   const participants = desired.map(({ name }) => name).filter((name) => !without.includes(name));
-  const [nodes, revisions, etcd, switchTo] = await Promise.all([
+  const [nodes, revisions, etcd, switchTo, authFacts] = await Promise.all([
     observeForUndo(cluster, of, previousRecord, connections),
     observeRevisions(cluster, record, connections),
     oldestInstalledVersion(connections, participants, record),
     readPreviousEtcdBinaries(state, of),
+    observeAuth(cluster, record),
   ]);
+  const { wasAuthEnabled, replacesUsers = false } = await readOriginalRestoreOptions(state, of);
+  const auth: AuthRequest = {
+    record,
+    facts: authFacts,
+    // The undo also reverts what the restore did to the users.
+    restoreUsers: restoreUsers || replacesUsers,
+    undo: { wasAuthEnabled: replacesUsers ? wasAuthEnabled : undefined },
+  };
+  const keepsReserve = authFacts.live !== undefined && !force;
   const facts: RestoreUndoFacts = {
     nodes,
     without,
@@ -180,7 +226,20 @@ async function observe(scope: ResourceScope, stateDir: string, without: readonly
     switchesTo: switchTo?.version,
     moved: havePeerURLsChanged(previousRecord, nodeAddresses),
   };
-  return { cluster, record, connections, of, former: previousRecord, revisions, etcd, switchTo, facts };
+  return {
+    cluster,
+    record,
+    connections,
+    of,
+    former: previousRecord,
+    revisions,
+    etcd,
+    switchTo,
+    facts,
+    auth,
+    wasAuthEnabled,
+    keepsReserve,
+  };
 }
 
 /**
@@ -199,12 +258,83 @@ async function restoreOf(state: StateDir, record: ClusterRecord): Promise<string
 /** The preparation is too slow to repeat after the prompt, unless another command has invalidated it meanwhile. */
 async function isStillPrepared(
   last: RestoreUndoObservation,
-  { record, connections, facts }: RestoreUndoTarget,
+  { record, connections, facts, auth }: RestoreUndoTarget,
 ): Promise<boolean> {
   if (last.record.generation !== record.generation) return false;
+  if (!isAuthUnchanged(last.auth.facts, auth.facts)) return false;
   if (last.previous.kind === 'moveBack') return true;
   const links = linksForNodes(connections, requireUndoable(facts).nodes);
   return isStillCurrent(last.cluster, last.previous, links);
+}
+
+/** The previous data lists them as members, but their removal has revoked their certificates. */
+function refuseRemovedNodes({ nodes }: RestoreUndoPlan, { record }: RestoreUndoObservation): void {
+  const removed = nodes.filter((node) => record.unwanted.includes(node));
+  if (removed.length === 0) return;
+  throw new Failure({
+    exit: 'refused',
+    what: `${undoRefusedMessage}: the previous data needs ${removed.join(', ')}, removed since the restore`,
+    next: [
+      ...removed.map((node) => `${coordinator()} member replace ${node}   # then run the same command again`),
+      `or: ${rerunCommand(`--without ${removed.join(' ')}`)}`,
+    ].join('\n'),
+  });
+}
+
+function undoRisks({ goesBack }: RestoreUndoPlan, observed: RestoreUndoObservation): Risk[] {
+  const { previous, clients, space, etcd, auth, wasAuthEnabled } = observed;
+  const { live } = auth.facts;
+  if (live === undefined) return [];
+  const { findings } = previous.reviewed;
+  const risks = [
+    ...runningClientRisks(clients, findings.locks, goesBack),
+    ...v2KeyRisks(findings),
+    ...space.shortage,
+  ];
+  if (findings.auth !== undefined) return [...risks, ...authRisks(auth.facts, findings.auth, etcd)];
+  if (live.enabled && wasAuthEnabled === false && auth.undo?.wasAuthEnabled !== false)
+    risks.push({
+      what: 'the previous data has authentication disabled, and cannot be edited',
+      next: `to keep authentication, restore a snapshot instead: ${coordinator()} snapshot list`,
+    });
+  return risks;
+}
+
+function undoWarnings(
+  { goesBack }: RestoreUndoPlan,
+  { previous, space, etcd, auth }: RestoreUndoObservation,
+): Warning[] {
+  const review = previous.reviewed.findings.auth;
+  const warnings = spaceWarnings(space, auth.facts.live !== undefined);
+  if (goesBack)
+    warnings.push(
+      warning(
+        'unknown',
+        `etcd will reuse revisions that clients have already seen: stop ${watchingClientsText} first, and start them again afterwards`,
+      ),
+    );
+  if (review !== undefined) warnings.push(...authWarnings(auth.facts, review, etcd));
+  else if (auth.facts.live?.enabled)
+    warnings.push(
+      warning('unknown', 'authentication, users and roles revert to what they were before the restore'),
+    );
+  return warnings;
+}
+
+function authRecordAfterUndo({
+  previous,
+  auth,
+  facts,
+  wasAuthEnabled,
+}: RestoreUndoObservation): AuthRecord | undefined {
+  const review = previous.reviewed.findings.auth;
+  if (review !== undefined) return authRecordAfter(auth.facts, review);
+  // An unfinished restore blocks `auth enable` and `auth disable`, so the previous settings are the intended ones.
+  if ((auth.restoreUsers || facts.unfinished) && wasAuthEnabled !== undefined)
+    return { enabled: wasAuthEnabled };
+  const expected = expectedAuth(auth.facts);
+  // Without the list of users, `status` asks the operator to check the passwords.
+  return expected && unconfirmedAuth({ enabled: expected.enabled });
 }
 
 /** Data that is moved back cannot be edited. An undo that has already started must be able to finish. */
@@ -234,16 +364,16 @@ async function undoByRestoring(
   context: ClusterOperationContext,
   observed: RestoreUndoObservation,
   { reviewed, content }: PreparedSnapshot,
-  auth: KnownAuthSettings | undefined,
+  auth: AuthRecord | undefined,
 ): Promise<ClusterOperationResult> {
-  const { cluster, record, of, etcd } = observed;
+  const { record, of, etcd } = observed;
   const { nodes, bumpRevision, revisions } = await planUndoFromSnapshot(observed, {
     bytes: reviewed.data.copy.bytes,
     content,
   });
-  await recordAuthSettings(cluster, auth, context.audited);
   return installData(context, {
     reviewed,
+    auth,
     before: record,
     command: resumeRestoreCommand,
     nodes,

@@ -1,4 +1,4 @@
-/** Compares the locks in a snapshot with those in the running cluster, and plans the edits that make it safe for Patroni. */
+/** Compares the locks in a snapshot with those in the running cluster, and plans the edits that make it safe for Patroni and Stolon. */
 
 import type { KeyEdit, SnapshotScan, SnapshotScanQuery, StoredKey } from '@etcd-agent/etcd';
 import {
@@ -83,7 +83,13 @@ async function review(live: LiveKeyReader, data: RestoredData, options: PatroniO
       ? compareLeasedKeys(current, restored)
       : unknownLeasedKeyComparison(problem, restored);
   const stolon = await findStolon(live, query.keys, scan.stolonKeys);
-  return { locks: { leasedKeys, patroni: clusters, stolon }, edits, isKubernetes: scan.isKubernetes };
+  const kept = options.exact ? [] : await readStolonData(live, query.keys, scan.stolonKeys);
+  const keptStolon = kept.map(({ key }) => formatKey(key));
+  return {
+    locks: { leasedKeys, patroni: clusters, stolon, ...(kept.length > 0 && { keptStolon }) },
+    edits: [...edits, ...kept.map(({ key, value }): KeyEdit => ({ kind: 'put', key, value }))],
+    isKubernetes: scan.isKubernetes,
+  };
 }
 
 async function planPatroni(
@@ -99,15 +105,25 @@ async function planPatroni(
 }
 
 /** Also finds running Stolon clusters, because the restored data may be unreadable or older than they are. */
-async function findStolon(
+export async function findStolon(
   live: LiveKeyReader,
   leasedKeys: readonly string[],
   restoredKeys: readonly string[],
 ): Promise<string[]> {
-  const keys = new Set(restoredKeys);
-  const candidates = new Set(leasedKeys.flatMap((key) => stolonKeyOfKeeper(key) ?? []));
-  await live.read([...candidates], ({ key, value }) => {
-    if (isStolonClusterData(decodeLatin1(key), decodeLatin1(value))) keys.add(decodeLatin1(key));
-  });
+  const running = await readStolonData(live, leasedKeys, []);
+  const keys = new Set([...restoredKeys, ...running.map(({ key }) => decodeLatin1(key))]);
   return [...keys].sort().map((key) => formatKey(Buffer.from(key, 'latin1')));
+}
+
+async function readStolonData(
+  live: LiveKeyReader,
+  leasedKeys: readonly string[],
+  restoredKeys: readonly string[],
+): Promise<StoredKey[]> {
+  const found: StoredKey[] = [];
+  const candidates = new Set([...restoredKeys, ...leasedKeys.flatMap((key) => stolonKeyOfKeeper(key) ?? [])]);
+  await live.read([...candidates], (stored) => {
+    if (isStolonClusterData(decodeLatin1(stored.key), decodeLatin1(stored.value))) found.push(stored);
+  });
+  return found;
 }

@@ -36,6 +36,9 @@ export class FakeCluster {
   readonly tlsFailures = new Set<FakeNode>();
   alarms: Alarm[] = [];
   isAuthEnabled = false;
+  /** Gives a key a new revision at every read. */
+  areKeysRenewed = false;
+  private modRevision = 1;
   /** The number of requests that have waited in vain for a quorum. */
   timeouts = 0;
 
@@ -185,12 +188,16 @@ export class FakeCluster {
       read: (key: Buffer) =>
         withQuorum(() => {
           const value = keys.get(String(key));
-          return value && { key, value: Buffer.from(value) };
+          if (this.areKeysRenewed) this.modRevision += 1;
+          return value && { key, value: Buffer.from(value), modRevision: String(this.modRevision) };
         }),
       listLeases: () => [{ keys: [...keys.keys()].map((key) => Buffer.from(key)) }],
       alarms: () => withQuorum(() => this.alarms),
       disarm: async (alarm: Alarm) => {
         this.alarms = this.alarms.filter((each) => each !== alarm);
+      },
+      snapshot() {
+        throw new EtcdError('unreachable', endpoint, 'the fake members have no database');
       },
       isOn: async () => this.isAuthEnabled,
       users: async () => [],

@@ -1,7 +1,7 @@
 import type { EtcdAuthClient } from '@etcd-agent/etcd';
 import { clientCertificateName, type NodeObservation } from '@etcd-agent/protocol';
 import { expect, it, vi } from 'vitest';
-import { readAuthRecord, recordAuthBeforeRestore } from '../../../cluster/auth/auth-drift.js';
+import { readAuthRecord, saveAuthRecord } from '../../../cluster/auth/auth-drift.js';
 import * as etcdLoginModule from '../../../cluster/auth/etcd-login.js';
 import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
 import { addApplication, certifiedCluster } from '../../../testing/certified-cluster.js';
@@ -90,7 +90,7 @@ it.each<[string, string, (world: Awaited<ReturnType<typeof setUp>>) => unknown]>
 
 it('does not confirm restored settings that lock out an application', async () => {
   const { run, state, cluster } = await setUp(true);
-  await recordAuthBeforeRestore(state, { enabled: true });
+  await saveAuthRecord(state, { enabled: true, unconfirmed: true });
   await addApplication(cluster, 'app');
   await expect(run(authChange(state.path, true))).rejects.toThrow('locks out');
 });

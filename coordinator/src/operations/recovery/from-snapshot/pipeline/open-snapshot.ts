@@ -1,6 +1,6 @@
 /** Gives the review one view of a snapshot, whether it is on a host or on the coordinator. */
 
-import type { AuthSettings, KeyEdit, SnapshotScan, SnapshotScanQuery } from '@etcd-agent/etcd';
+import type { AuthSettings, AuthTables, KeyEdit, SnapshotScan, SnapshotScanQuery } from '@etcd-agent/etcd';
 import { decodeLatin1, editSnapshot, readStoredAuth, scanSnapshot } from '@etcd-agent/etcd';
 import { rpcLimits } from '@etcd-agent/protocol';
 import type { PhaseReporter, Progress } from '../../../../base/progress.js';
@@ -30,25 +30,44 @@ export interface OpenSnapshot extends DatabaseFindings {
   /** Whether an agent took it from its own member. */
   readonly isScheduled: boolean;
   scan(query: SnapshotScanQuery): Promise<SnapshotScan>;
-  /** Leaves the original unchanged. */
-  edit(edits: readonly KeyEdit[], report: PhaseReporter): Promise<SnapshotCopy>;
+  /** Downloads the snapshot once if it is on a host. The path is valid while the snapshot is open. */
+  localPath(): Promise<string>;
+  /** Leaves the original unchanged. Only the coordinator can replace the users. */
+  edit(edits: readonly KeyEdit[], report: PhaseReporter, auth?: AuthTables): Promise<SnapshotCopy>;
 }
 
-/** Downloads the snapshot from a host only if its agent cannot review it. */
+/** Downloads the snapshot from a host only if its agent cannot review it, or if its users must be read. */
 export async function withOpenSnapshot<T>(
   progress: Progress,
   { name, host, defect, withFile }: SnapshotSource,
   use: (snapshot: OpenSnapshot) => Promise<T>,
 ): Promise<T> {
-  if (host !== undefined && (await runOnAgent(host.link, canKeepDataOnHost)))
-    return use(
+  if (host === undefined || !(await runOnAgent(host.link, canKeepDataOnHost)))
+    return withFile(async (path) =>
+      use(await progress.phase('Read the snapshot', () => openSnapshotFile(path, name, defect))),
+    );
+  const closed = Promise.withResolvers<void>();
+  let path: Promise<string> | undefined;
+  let download: Promise<void> | undefined;
+  const localPath = (): Promise<string> => {
+    path ??= new Promise((resolve, reject) => {
+      download = withFile((downloaded) => {
+        resolve(downloaded);
+        return closed.promise;
+      }).catch(reject);
+    });
+    return path;
+  };
+  try {
+    return await use(
       await progress.phase(`Read the snapshot on ${host.link.nodeAddress.name}`, (report) =>
-        openOnHost(name, host, report),
+        openOnHost(name, host, localPath, report),
       ),
     );
-  return withFile(async (path) =>
-    use(await progress.phase('Read the snapshot', () => openSnapshotFile(path, name, defect))),
-  );
+  } finally {
+    closed.resolve();
+    await download;
+  }
 }
 
 export async function openSnapshotFile(
@@ -68,16 +87,24 @@ export async function openSnapshotFile(
     warnings,
     isScheduled: false,
     scan: (query) => readSnapshot(path, (readAt) => scanSnapshot(readAt, query)),
-    async edit(edits) {
-      const overlay = await readSnapshot(path, (readAt) => editSnapshot(readAt, edits));
-      return { kind: 'file', path, overlay, sha256: overlay.sha256, bytes: overlay.bytes };
-    },
+    localPath: async () => path,
+    edit: (edits, _report, auth) => editFile(path, edits, auth),
   };
+}
+
+async function editFile(
+  path: string,
+  edits: readonly KeyEdit[],
+  auth: AuthTables | undefined,
+): Promise<SnapshotCopy> {
+  const overlay = await readSnapshot(path, (readAt) => editSnapshot(readAt, edits, auth));
+  return { kind: 'file', path, overlay, sha256: overlay.sha256, bytes: overlay.bytes };
 }
 
 async function openOnHost(
   name: string,
   { link, snapshot }: HostedSnapshot,
+  localPath: OpenSnapshot['localPath'],
   report: PhaseReporter,
 ): Promise<OpenSnapshot> {
   const { sha256, bytes, seal, origin } = snapshot;
@@ -97,7 +124,9 @@ async function openOnHost(
       runOnAgent(link, () =>
         withBusyRetry(link).call('snapshot.scan', { sha256, query }, rpcLimits.dataRequestMsMax),
       ),
-    async edit(keyEdits, report) {
+    localPath,
+    async edit(keyEdits, report, auth) {
+      if (auth !== undefined) return editFile(await localPath(), keyEdits, auth);
       const edits = keyEdits.map((edit) => ({
         key: decodeLatin1(edit.key),
         value: edit.kind === 'put' ? decodeLatin1(edit.value) : null,

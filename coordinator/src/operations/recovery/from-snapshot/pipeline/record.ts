@@ -14,8 +14,7 @@ import {
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 import { system } from '../../../../base/system.js';
-import { recordAuthBeforeRestore } from '../../../../cluster/auth/auth-drift.js';
-import type { KnownAuthSettings } from '../../../../cluster/auth/plan/authentication.js';
+import { type AuthRecord, readAuthRecord, saveAuthRecord } from '../../../../cluster/auth/auth-drift.js';
 import type { AgentConnections } from '../../../../cluster/link/connect.js';
 import { enrolledNodes } from '../../../../cluster/link/node-records.js';
 import { recordBackupFileName, saveClusterRecord } from '../../../../cluster/record/cluster-record.js';
@@ -32,6 +31,7 @@ import { clusterRecordSchema } from '../../../../store/state/records.js';
 import type { StateDir } from '../../../../store/state/state-dir.js';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
 import type { AuditedSteps } from '../../../runner/change.js';
+import { unconfirmedAuth } from '../plan/authentication.js';
 import type { OriginalRestoreOptions } from '../plan/rerun.js';
 import type { RevisionHistory } from '../plan/revisions.js';
 import type { Reviewed } from './review.js';
@@ -50,6 +50,8 @@ export interface InstallRequest extends Pick<ClusterRecord, 'switchTo' | 'undoes
   /** The revision history after the operation. */
   readonly revisions: RevisionHistory;
   readonly bumpRevision: number;
+  /** Replaces the stored authentication settings. */
+  readonly auth?: AuthRecord | undefined;
   /** The unrelated clusters whose data the operator has agreed to move aside. */
   readonly foreignClusterIds?: readonly string[];
 }
@@ -89,7 +91,17 @@ async function buildRecord(
   id: string,
   request: InstallRequest,
 ): Promise<Undigested> {
-  const { reviewed, before, nodes, command, bumpRevision, revisions, foreignClusterIds, ...stored } = request;
+  const {
+    reviewed,
+    before,
+    nodes,
+    command,
+    bumpRevision,
+    revisions,
+    foreignClusterIds,
+    auth: _,
+    ...stored
+  } = request;
   const { highest, raises, repeated = false } = revisions;
   const more = { ...stored, revisions: { highest, raises: [...raises], repeated } };
   const operation = { id, command, nodes: [...nodes] };
@@ -249,15 +261,18 @@ export async function readOriginalRestoreOptions(
   return records.find(({ id }) => id === operation)?.before ?? {};
 }
 
-/**
- * Saves the authentication settings before a restore is run or undone, so that a change to those settings can still be
- * reported if the command is interrupted.
- */
+/** Precedes the operation, so that a change to the settings is reported even if the command is interrupted. */
 export async function recordAuthSettings(
   { state }: Cluster,
-  auth: KnownAuthSettings | undefined,
+  { auth, reviewed: { findings } }: InstallRequest,
   audited: AuditedSteps,
 ): Promise<void> {
-  if (auth !== undefined)
-    await audited.step('record the authentication settings', () => recordAuthBeforeRestore(state, auth));
+  let record = auth;
+  // A recovery leaves the users as they are, but its data can predate `auth enable`.
+  if (findings.auth === undefined && findings.isAuthEnabled === false) {
+    const stored = await readAuthRecord(state);
+    if (stored?.enabled) record = unconfirmedAuth(stored);
+  }
+  if (record !== undefined)
+    await audited.step('record the authentication settings', () => saveAuthRecord(state, record));
 }

@@ -3,7 +3,7 @@
 import type { Progress } from '../../../../base/progress.js';
 import type { SnapshotCopy } from '../../../../cluster/agents/distribute.js';
 import type { Cluster } from '../../../../cluster/record/open-cluster.js';
-import { describeV2Keys } from '../../../../cluster/status/security/v2-usage.js';
+import { describeV2Keys, servesV2Keys } from '../../../../cluster/status/security/v2-usage.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 import { keptConfigDigests } from '../../locks/kept-configs.js';
 import {
@@ -14,6 +14,7 @@ import {
 import { reviewLocks } from '../../locks/review-locks.js';
 import type { ReviewFindings } from '../plan/review-findings.js';
 import type { OpenSnapshot } from './open-snapshot.js';
+import { type AuthRequest, reviewAuth } from './review-auth.js';
 
 export interface SnapshotData {
   readonly kind: 'snapshot';
@@ -58,26 +59,47 @@ export interface SnapshotReview {
   approveUnedited(data: QuarantinedData): Reviewed<QuarantinedData> | undefined;
 }
 
-/** @param exact reports the findings, but plans no edit */
+export interface ReviewOptions {
+  /** Set if the caller has just found that no member serves reads. */
+  readonly isQuorumLost?: boolean;
+  /** Omitted for the members' own latest data, whose users are the current ones. */
+  readonly auth?: AuthRequest | undefined;
+}
+
+/** @param exact reports the applications' keys, but does not edit them */
 export async function reviewSnapshot(
   cluster: Cluster,
   progress: Progress,
   snapshot: OpenSnapshot,
   exact: boolean,
-  { isQuorumLost = false } = {},
+  { isQuorumLost = false, auth }: ReviewOptions = {},
 ): Promise<SnapshotReview> {
   const { edits, ...applications } = await progress.phase('Compare the leased keys', () =>
     reviewLocks(cluster, snapshot, exact, { isQuorumLost }),
   );
+  const users = auth && (await reviewAuth(cluster, progress, snapshot, auth));
   const v2Keys = await describeV2Keys(cluster);
-  const v2Warnings = v2Keys === undefined ? [] : [`${v2Keys}; snapshots omit them, so they are DELETED`];
-  const findings = { ...applications, databaseWarnings: [...snapshot.warnings, ...v2Warnings] };
+  const findings: ReviewFindings = {
+    ...applications,
+    databaseWarnings: snapshot.warnings,
+    v2Keys,
+    hasV2Keys: v2Keys !== undefined && (await servesV2Keys(cluster)) === true,
+    auth: users?.review,
+    isAuthEnabled: users?.review.after.enabled ?? snapshot.auth.enabled,
+  };
+  const needsEdit = edits.length > 0 || users?.tables !== undefined;
   return {
     async applyEdits() {
-      if (edits.length === 0)
+      if (!needsEdit)
         return new Reviewed({ kind: 'snapshot', copy: snapshot.copy, edited: undefined }, findings);
-      const copy = await progress.phase("Edit Patroni's keys in a copy of the snapshot", (report) =>
-        snapshot.edit(edits, report),
+      const subjects = [
+        ...(findings.locks.patroni.some(({ mode }) => mode !== 'exact') ? ["Patroni's keys"] : []),
+        ...(findings.locks.keptStolon === undefined ? [] : ["Stolon's keys"]),
+        ...(users?.tables === undefined ? [] : ['the users']),
+      ];
+      const copy = await progress.phase(
+        `Edit ${subjects.join(' and ')} in a copy of the snapshot`,
+        (report) => snapshot.edit(edits, report, users?.tables),
       );
       const edited = {
         originalSha256: snapshot.copy.sha256,
@@ -87,7 +109,7 @@ export async function reviewSnapshot(
       };
       return new Reviewed({ kind: 'snapshot', copy, edited }, findings);
     },
-    approveUnedited: (data) => (edits.length === 0 ? new Reviewed(data, findings) : undefined),
+    approveUnedited: (data) => (needsEdit ? undefined : new Reviewed(data, findings)),
   };
 }
 

@@ -3,6 +3,7 @@
 import { clearAuthTokens, quorum } from '@etcd-agent/etcd';
 import type { OperationView } from '@etcd-agent/protocol';
 import { type ClusterOperation, Fault, ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { warning } from '../../../../base/advice/warning.js';
 import type { Cancellation, Outage } from '../../../../base/cancellation.js';
 import { Failure } from '../../../../base/failure.js';
 import { showNotice } from '../../../../base/notices.js';
@@ -157,7 +158,10 @@ export class OperationRun implements Outage {
     if (edited === undefined || changed.length === 0) return;
     for (const prefix of changed)
       showNotice(
-        `warning: the configuration of Patroni cluster ${prefix} has changed since the plan; repeat that change before you resume Patroni`,
+        warning(
+          'existing',
+          `the configuration of Patroni cluster ${prefix} has changed since the plan; repeat that change before you resume Patroni`,
+        ),
       );
     const keptPatroniConfig = edited.keptPatroniConfig?.filter((prefix) => !changed.includes(prefix));
     this.record = { ...this.record, edited: { ...edited, keptPatroniConfig } };
@@ -245,7 +249,7 @@ export class OperationRun implements Outage {
       const { record, missed } = await publishSpecs(cluster, withOperationCleared(this.record), connections);
       const drift = await detectAuthDrift(cluster, record, { confirmIfSame: true });
       if (drift === 'unknown')
-        showNotice('warning: cannot read the authentication settings, which may have changed');
+        showNotice(warning('unknown', 'cannot read the authentication settings, which may have changed'));
       const authDrift = drift === 'unknown' ? undefined : drift;
       return { operation: this.description, record, observation, missed, authDrift };
     });

@@ -23,8 +23,8 @@ import { pendingSurvivorCopies } from '../../../../store/state/recovery-files.js
 import { findChangedConfigs } from '../../locks/kept-configs.js';
 import type { OpenSnapshot } from './open-snapshot.js';
 import type { InstallRequest } from './record.js';
-import { recordOperationStart } from './record.js';
-import type { Reviewed, SnapshotData } from './review.js';
+import { recordAuthSettings, recordOperationStart } from './record.js';
+import type { Reviewed, ReviewOptions, SnapshotData } from './review.js';
 import { reviewSnapshot } from './review.js';
 import type { ClusterOperationContext, ClusterOperationResult } from './run-operation.js';
 import { OperationRun } from './run-operation.js';
@@ -37,14 +37,12 @@ export interface PreparedSnapshot {
   readonly content: SnapshotContent;
 }
 
-interface Destination {
+interface Destination extends ReviewOptions {
   readonly cluster: Cluster;
   readonly progress: Progress;
   readonly links: readonly NodeLink[];
   /** The etcd build that the nodes will switch to. */
   readonly binary?: string | undefined;
-  /** Set if the caller has just found that no member serves reads. */
-  readonly isQuorumLost?: boolean;
 }
 
 export async function prepareSnapshot(
@@ -52,8 +50,8 @@ export async function prepareSnapshot(
   snapshot: OpenSnapshot,
   exact: boolean,
 ): Promise<PreparedSnapshot> {
-  const { cluster, progress, isQuorumLost = false } = destination;
-  const review = await reviewSnapshot(cluster, progress, snapshot, exact, { isQuorumLost });
+  const { cluster, progress } = destination;
+  const review = await reviewSnapshot(cluster, progress, snapshot, exact, destination);
   return deliverSnapshot(destination, await review.applyEdits());
 }
 
@@ -91,6 +89,7 @@ export async function installData(
       : 'record the new cluster configuration';
   const { reviewed, nodes, before } = request;
   const links = connections.links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
+  await recordAuthSettings(cluster, request, audited);
   const record = await audited.step(title, async () => {
     const earlier = await pendingSurvivorCopies(cluster.state, before);
     // Once the record exists, a resume needs these copies, even if this command is killed before it pauses the agents.

@@ -25,7 +25,9 @@ it.each([
   ],
   ['is unsafe', on, on, '3.5.5', /becomes inconsistent/],
 ])('a restore plan has the right warnings if authentication %s', (_, before, snapshot, version, text) => {
-  expect(authWarnings(before, snapshot, parseEtcdVersion(version)!).join()).toMatch(text);
+  const facts = { live: undefined, stored: undefined, login: undefined, applications: [] };
+  const review = { source: 'fallback', before, after: snapshot, isEdited: false, clashes: [] } as const;
+  expect(authWarnings(facts, review, parseEtcdVersion(version)!).join()).toMatch(text);
 });
 
 it('a snapshot that would lock the agents out is refused', () => {

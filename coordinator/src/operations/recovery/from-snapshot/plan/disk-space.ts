@@ -1,5 +1,8 @@
 /** Decides whether a host has the disk space for a restore, and describes what remains afterward. */
+
 import { adviceMarginBytes, etcdReserveBytes, formatBytes, restoreReserveBytes } from '@etcd-agent/protocol';
+import { type Warning, warning } from '../../../../base/advice/warning.js';
+import type { Risk } from './risks.js';
 
 export interface NodeSpace {
   readonly name: string;
@@ -21,6 +24,8 @@ export interface SnapshotSpace {
   readonly builder?: { readonly node: string; readonly replaysLog: boolean } | undefined;
   /** Set once it is known that the builder also stores an edited copy. */
   readonly isEdited?: boolean;
+  /** Whether a {@link SpaceOutlook.shortage} will be refused too. */
+  readonly keepsReserve?: boolean | undefined;
 }
 
 export interface SpaceForecast {
@@ -50,7 +55,7 @@ export function diskSpaceRefusals(
 
 function neededSpace(
   { name, work }: NodeSpace,
-  { bytes, content, holder, builder, isEdited }: SnapshotSpace,
+  { bytes, content, holder, builder, isEdited, keepsReserve }: SnapshotSpace,
 ): { leastBytes: number; mostBytes: number } {
   const restoredBytes = bytes + restoreReserveBytes;
   const hasOtherDisk = (neededBytes: number) => work === undefined || work.otherDiskBytes >= neededBytes;
@@ -61,7 +66,8 @@ function neededSpace(
   const copies = (holder === name ? 0 : 1) + (isBuilder && isEdited ? 1 : 0);
   const leastBytes = Math.max(restoredBytes + copies * copyBytes, buildBytes);
   // The host that has or builds the snapshot may also need an edited copy.
-  const mostBytes = Math.max(restoredBytes + (isBuilder ? 2 : 1) * copyBytes, buildBytes) + adviceMarginBytes;
+  const workingBytes = Math.max((isBuilder ? 2 : 1) * copyBytes, keepsReserve ? etcdReserveBytes(bytes) : 0);
+  const mostBytes = Math.max(restoredBytes + workingBytes, buildBytes) + adviceMarginBytes;
   return { leastBytes, mostBytes };
 }
 
@@ -69,6 +75,8 @@ export interface SpaceOutlook {
   /** The free space that each node will have. */
   readonly remaining: string | undefined;
   readonly warnings: readonly string[];
+  /** The nodes on which the restored data would leave etcd less than its reserve. */
+  readonly shortage: readonly Risk[];
 }
 
 export function describeForecasts(forecasts: readonly SpaceForecast[], dbSizeBytes: number): SpaceOutlook {
@@ -91,6 +99,10 @@ export function describeForecasts(forecasts: readonly SpaceForecast[], dbSizeByt
   });
   return {
     remaining: forecasts.length === 0 ? undefined : `free disk space afterward: ${sizes(forecasts)}`,
+    shortage: (dbSizeBytes === 0 ? [] : short).map(({ node, remainingBytes }) => ({
+      what: `${node} would have ${formatBytes(remainingBytes)} free, but etcd needs ${formatBytes(reserveBytes)}, and stops if the disk fills up`,
+      next: `free up disk space on ${node}: at least ${formatBytes(reserveBytes - remainingBytes + adviceMarginBytes)}`,
+    })),
     warnings: [
       ...(short.length === 0
         ? []
@@ -105,4 +117,9 @@ export function describeForecasts(forecasts: readonly SpaceForecast[], dbSizeByt
       ...displaced,
     ],
   };
+}
+
+/** With a quorum, a shortage needs `--force`, and the topology's disk budget decides which backups give way. */
+export function spaceWarnings({ warnings }: SpaceOutlook, hasQuorum: boolean): Warning[] {
+  return warnings.map((text) => warning(hasQuorum ? 'requested' : 'emergency', text));
 }

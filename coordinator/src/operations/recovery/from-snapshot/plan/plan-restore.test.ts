@@ -68,7 +68,9 @@ describe('a restore', () => {
     const down = linked('etcd1', { revision: undefined });
     const warns = (...nodes: RestoreNodeFacts[]) => restores(facts({ nodes })).warnings.join();
     const wiped = linked('etcd2', { revision: undefined, data: { kind: 'none' } });
-    expect(warns(linked('etcd0'), down, wiped)).toMatch(/^etcd1: .*data still exists.*recover --dry-run/);
+    expect(warns(linked('etcd0'), down, wiped)).toMatch(
+      /^warning: etcd1: .*data still exists.*recover --dry-run/,
+    );
     expect(warns(linked('etcd0', { revision: undefined, data: { kind: 'none' } }), down, wiped)).toBe('');
     expect(warns(linked('etcd0'), down, linked('etcd2'))).toBe('');
   });

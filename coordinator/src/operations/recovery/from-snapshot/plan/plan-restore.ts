@@ -7,6 +7,7 @@ import { quorum } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../../../base/advice/warning.js';
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
 import type { ExcludeNodeOption } from './advice.js';
@@ -75,6 +76,8 @@ export interface RestoreFacts {
   readonly isOnNewHosts?: boolean;
   /** The etcd version to switch to, if any. */
   readonly switchesTo?: string | undefined;
+  /** Whether the plan also refuses if etcd would lack its reserve of disk space. */
+  readonly keepsReserve?: boolean;
   /** The backend quota that the snapshot must fit within. Omitted when restoring the members' own data. */
   readonly quotaBytes?: number;
   /** The data on participating nodes that needs a separate confirmation. Other foreign data prevents the restore. */
@@ -110,7 +113,7 @@ export interface RestorePlan {
   readonly isReversible: boolean;
   /** Messages describing the data that will be lost. */
   readonly losses: readonly string[];
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
   readonly steps: readonly string[];
   /** A sentence on the disk space that will remain. */
   readonly remaining?: string | undefined;
@@ -126,7 +129,7 @@ export function planRestore(
   const linked = desired.filter((node) => node.kind === 'linked');
   const reasons = [
     ...desired.flatMap((node) => refusalsOf(node, facts)),
-    ...diskSpaceRefusals(linked, facts.snapshot),
+    ...diskSpaceRefusals(linked, { ...facts.snapshot, keepsReserve: facts.keepsReserve }),
     ...refusalsOfAll(desired, facts),
   ];
   const overQuota = quotaProblems(facts);
@@ -160,7 +163,7 @@ export function planRestore(
     warnings: [
       ...(revisionDecreases ? [revisionDecreaseWarning(facts, revision, bumpRevision)] : []),
       ...warningsOf(facts, nodes),
-      ...overQuota.map(({ what, next }) => `${what}; after the restore, run: ${next}`),
+      ...overQuota.map(({ what, next }) => warning('emergency', `${what}; after the restore, run: ${next}`)),
     ],
     steps: [
       `pause every agent, suspending automatic starts and repairs on ${nodes.join(', ')}`,
@@ -295,7 +298,7 @@ function revisionDecreaseWarning(
   { canBump, revisions: { highest }, snapshot }: RestoreFacts,
   revision: string,
   bumpRevision: number,
-): string {
+): Warning {
   const restored = String(BigInt(revision) + BigInt(bumpRevision));
   let to = `goes back from ${highest} to ${restored}`;
   if (snapshot.content === undefined) to = `may drop below ${highest}`;
@@ -304,14 +307,18 @@ function revisionDecreaseWarning(
     ? 'omit --bump-revision to avoid this'
     : 'raising the revision requires etcd 3.4.27+, 3.5.10+ or 3.6+';
   const kubernetesNote = snapshot.isKubernetes ? 'the snapshot appears to contain Kubernetes data; ' : '';
-  return `the revision ${to} (${why}): ${kubernetesNote}stop ${watchingClientsText} before the restore, and restart them afterward`;
+  // Open watches on a working cluster are refused, but a client that only caches keys cannot be detected.
+  return warning(
+    canBump ? 'requested' : 'unknown',
+    `the revision ${to} (${why}): ${kubernetesNote}stop ${watchingClientsText} before the restore, and restart them afterward`,
+  );
 }
 
 function warningsOf(
   { nodes, without, removed, unmanaged = [] }: RestoreFacts,
   participants: readonly string[],
-): string[] {
-  const warnings: string[] = [];
+): Warning[] {
+  const warnings: Warning[] = [];
   const desired = nodes.filter(({ name }) => !removed.includes(name));
   const members = desired.length;
   const down = desired
@@ -321,15 +328,24 @@ function warningsOf(
   const responding = desired.filter((node) => node.kind === 'linked' && node.revision !== undefined).length;
   if (members > 0 && responding < quorum(members) && responding + down.length >= quorum(members))
     warnings.push(
-      `${down.join(', ')}: etcd is not responding, but its data still exists; starting etcd may restore quorum without data loss; check with ${coordinator()} recover --dry-run`,
+      warning(
+        'emergency',
+        `${down.join(', ')}: etcd is not responding, but its data still exists; starting etcd may restore quorum without data loss; check with ${coordinator()} recover --dry-run`,
+      ),
     );
   if (without.length > members / 2)
     warnings.push(
-      `${without.join(', ')} form a majority: if they can reach each other, they may keep acknowledging writes until they are notified of the restore; those writes will be lost when they rejoin`,
+      warning(
+        'requested',
+        `${without.join(', ')} form a majority: if they can reach each other, they may keep acknowledging writes until they are notified of the restore; those writes will be lost when they rejoin`,
+      ),
     );
   if (participants.length < 3)
     warnings.push(
-      `a ${participants.length}-member cluster cannot tolerate a member failure until the other nodes rejoin`,
+      warning(
+        'requested',
+        `a ${participants.length}-member cluster cannot tolerate a member failure until the other nodes rejoin`,
+      ),
     );
   return warnings;
 }

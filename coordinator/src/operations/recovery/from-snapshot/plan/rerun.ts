@@ -12,6 +12,9 @@ export interface OriginalRestoreOptions {
   readonly pinnedAlias?: string | undefined;
   readonly exact?: boolean | undefined;
   readonly restoredRevision?: string | undefined;
+  readonly wasAuthEnabled?: boolean | undefined;
+  /** Set if the restored cluster enforces other users than the previous one. An undo then brings those back. */
+  readonly replacesUsers?: boolean | undefined;
 }
 
 export interface InterruptedRestore {

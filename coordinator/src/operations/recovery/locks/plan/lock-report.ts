@@ -1,5 +1,7 @@
 /** Describes the effect of a restore on locks, for its plan and its result. */
+
 import { nextStep, type OutputNote } from '../../../../base/advice/next-step.js';
+import { warning } from '../../../../base/advice/warning.js';
 import {
   listedClustersMax,
   parsePatroniPrefix,
@@ -15,6 +17,8 @@ export interface LockReport {
   readonly patroni: readonly PatroniCluster[];
   /** The printable `clusterdata` keys of Stolon clusters. */
   readonly stolon: readonly string[];
+  /** Those that keep their current value. Omitted if there are none. */
+  readonly keptStolon?: readonly string[];
 }
 
 export const noLockChanges: LockReport = {
@@ -25,8 +29,12 @@ export const noLockChanges: LockReport = {
 
 const shownKeysMax = 10;
 
-export function formatLockReport({ leasedKeys, patroni, stolon }: LockReport): string[] {
-  return [...leasedKeyLines(leasedKeys), ...patroniLines(patroni), ...stolon.flatMap(stolonLines)];
+export function formatLockReport({ leasedKeys, patroni, stolon, keptStolon = [] }: LockReport): string[] {
+  return [
+    ...leasedKeyLines(leasedKeys),
+    ...patroniLines(patroni),
+    ...stolon.flatMap((key) => stolonLines(key, keptStolon.includes(key))),
+  ];
 }
 
 export function pausedPatroniPrefixes({ patroni }: LockReport): string[] {
@@ -150,7 +158,7 @@ function stepCommands(command: string, prefixes: readonly string[], options = ''
 function leasedKeyLines(keys: LeasedKeyComparison): string[] {
   if (keys.kind === 'unknown')
     return [
-      `warning: cannot compare the leased keys, so a lock may change its holder: ${keys.reason}`,
+      warning('unknown', `cannot compare the leased keys, so a lock may change its holder: ${keys.reason}`),
       ...keyList('leased keys that may change', keys.keys),
     ];
   const lines = [
@@ -159,7 +167,11 @@ function leasedKeyLines(keys: LeasedKeyComparison): string[] {
     ...keyList('leased keys that are deleted', keys.deleted),
   ];
   if (lines.length === 0) return [];
-  return ['warning: leased keys change; if an application uses one as a lock, its holder changes', ...lines];
+  // Most leased keys are registrations, and nothing in etcd distinguishes them from locks.
+  return [
+    warning('unknown', 'leased keys change; if an application uses one as a lock, its holder changes'),
+    ...lines,
+  ];
 }
 
 function keyList(title: string, keys: readonly string[]): string[] {
@@ -220,12 +232,12 @@ function outcomeLines(cluster: PatroniCluster, group: readonly PatroniCluster[])
         `  will be restored unpaused${without}`,
         ...pause(group).map(
           (command) =>
-            `  warning: it has no valid config key, so the restore cannot pause it; first run: ${command}`,
+            `  ${warning('emergency', `it has no valid config key, so the restore cannot pause it; first run: ${command}`)}`,
         ),
       ];
     case 'exact':
       return [
-        '  warning: its keys are restored exactly, which can promote a replica and LOSE COMMITTED ROWS',
+        `  ${warning('requested', 'its keys are restored exactly, which can promote a replica and LOSE COMMITTED ROWS')}`,
       ];
   }
 }
@@ -233,7 +245,7 @@ function outcomeLines(cluster: PatroniCluster, group: readonly PatroniCluster[])
 function configLines({ keptKeys, differingSettings }: PatroniCluster): string[] {
   if (!keptKeys.includes('config'))
     return [
-      '  warning: its current configuration is unknown, so the restored one applies; check it before you resume Patroni',
+      `  ${warning('emergency', 'its current configuration is unknown, so the restored one applies; check it before you resume Patroni')}`,
       "  to compare them, first copy patroni.dynamic.json from the primary's data directory; Patroni will overwrite it",
     ];
   return [
@@ -242,9 +254,16 @@ function configLines({ keptKeys, differingSettings }: PatroniCluster): string[] 
   ];
 }
 
-function stolonLines(key: string): string[] {
+function stolonLines(key: string, isKept: boolean): string[] {
+  if (isKept)
+    return [
+      `Stolon's ${key} names the primary, so it keeps its current value; Stolon must be stopped during the restore`,
+    ];
   return [
-    `warning: Stolon's ${key} names the primary; rolling it back can promote a standby and LOSE COMMITTED ROWS`,
+    warning(
+      'emergency',
+      `Stolon's ${key} names the primary; rolling it back can promote a standby and LOSE COMMITTED ROWS`,
+    ),
     "  stop Stolon's sentinels, keepers and proxies first, and start them only when that key names the last primary",
   ];
 }
