@@ -46,6 +46,7 @@ import {
   type InterruptedRestore,
   type OriginalRestoreOptions,
   requireSameExactFlag,
+  requireSameUsersFlag,
 } from '../../../operations/recovery/from-snapshot/plan/rerun.js';
 import { reviewDocument } from '../../../operations/recovery/from-snapshot/plan/review-findings.js';
 import {
@@ -104,13 +105,13 @@ async function restoreSnapshot(
   flags: CliOptions<'restore'>,
 ): Promise<CommandView> {
   const cluster = await openCluster(context.stateDir);
-  const { dryRun, exact } = flags;
+  const { dryRun, exact, restoreUsers } = flags;
   if (dryRun) await readRecordForRestore(cluster);
   const interrupted = await readInterruptedRestore(cluster.state);
   const { argument } = request;
   const alias = isLatestAlias(argument) && !(await isLocalFile(argument)) ? argument : undefined;
   // The node that stores the snapshot may be unreachable by now, and the others have a copy. So resume as early as possible.
-  if (decideRestoreStart(interrupted, { dryRun, exact, alias }) === 'resume') {
+  if (decideRestoreStart(interrupted, { dryRun, exact, restoreUsers, alias }) === 'resume') {
     context.terminal.show(
       `resuming the interrupted restore with the snapshot that was ${alias} when it began`,
     );
@@ -119,7 +120,7 @@ async function restoreSnapshot(
   return withSnapshotArgument(context, cluster, { ...request, replacesCluster: true }, async (source) => {
     const { name, listing } = source;
     const resumes = (sha256: string): boolean =>
-      decideRestoreStart(interrupted, { dryRun, exact, snapshot: { name, sha256 } }) === 'resume';
+      decideRestoreStart(interrupted, { dryRun, exact, restoreUsers, snapshot: { name, sha256 } }) === 'resume';
     if (source.sha256 !== undefined && resumes(source.sha256)) return resumeRestore(context, flags.timeoutMs);
     return withOpenSnapshot(context.progress, source, async (snapshot) => {
       const { sha256 } = snapshot.copy;
@@ -140,7 +141,8 @@ async function restoreUntil(
 ): Promise<CommandView> {
   const cluster = await openCluster(context.stateDir);
   const aliases = pointInTimeAuditAliases(request);
-  const attempt = { dryRun: flags.dryRun, exact: flags.exact, alias: aliases.alias };
+  const { dryRun, exact, restoreUsers } = flags;
+  const attempt = { dryRun, exact, restoreUsers, alias: aliases.alias };
   if (decideRestoreStart(await readInterruptedRestore(cluster.state), attempt) === 'resume') {
     context.terminal.show('resuming the interrupted restore with the revision that it began with');
     return resumeRestore(context, flags.timeoutMs);
@@ -290,7 +292,10 @@ async function undoRestore(context: CommandContext, flags: CliOptions<'restore u
   }
   if (operation?.kind === 'undo' && flags.without.length === 0 && !flags.dryRun) {
     const started = await readOriginalRestoreOptions(await StateDir.open(context.stateDir), operation.id);
-    if (!flags.resume) requireSameExactFlag(started, flags.exact, operation);
+    if (!flags.resume) {
+      requireSameExactFlag(started, flags.exact, operation);
+      requireSameUsersFlag(started, flags.restoreUsers, operation);
+    }
     return resumeRestore(context, flags.timeoutMs);
   }
   const outcome = await runChange(context, undoRestoreChange(context, flags), {

@@ -223,6 +223,7 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
         alias: this.request.alias,
         pinnedAlias: this.request.pinnedAlias,
         exact: this.request.exact,
+        restoreUsers: this.request.restoreUsers,
         wasAuthEnabled: auth.before?.enabled,
         replacesUsers: auth.source !== 'current' && auth.after.enabled,
         restoredRevision: this.request.snapshot.backend.revision,

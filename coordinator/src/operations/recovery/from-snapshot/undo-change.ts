@@ -137,6 +137,7 @@ export function undoRestoreChange(
         losses,
         undoes: of,
         exact,
+        restoreUsers: request.restoreUsers,
       };
       return { nodes, steps, before, resume: resumeRestoreCommand, confirmation: { question, name } };
     },

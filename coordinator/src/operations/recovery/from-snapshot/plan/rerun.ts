@@ -11,6 +11,7 @@ export interface OriginalRestoreOptions {
   /** `alias` with an absolute time, as suggested commands repeat it. */
   readonly pinnedAlias?: string | undefined;
   readonly exact?: boolean | undefined;
+  readonly restoreUsers?: boolean | undefined;
   readonly restoredRevision?: string | undefined;
   readonly wasAuthEnabled?: boolean | undefined;
   /** Set if the restored cluster enforces other users than the previous one. An undo then brings those back. */
@@ -27,6 +28,7 @@ export interface InterruptedRestore {
 export interface RestoreAttempt {
   readonly dryRun: boolean;
   readonly exact: boolean;
+  readonly restoreUsers?: boolean;
   /** See {@link OriginalRestoreOptions.alias}. By now, it may refer to another snapshot or revision. */
   readonly alias?: string | undefined;
   /** Omitted until its checksum is known. */
@@ -39,7 +41,7 @@ export interface RestoreAttempt {
  */
 export function decideRestoreStart(
   { record, operation, options }: InterruptedRestore,
-  { dryRun, exact, alias, snapshot }: RestoreAttempt,
+  { dryRun, exact, restoreUsers = false, alias, snapshot }: RestoreAttempt,
 ): 'begin' | 'resume' {
   if (record?.underWay === undefined || operation === undefined) return 'begin';
   const started =
@@ -50,6 +52,7 @@ export function decideRestoreStart(
   if (isSameAlias || (snapshot !== undefined && snapshot.sha256 === started)) {
     if (dryRun) return 'begin';
     requireSameExactFlag(options, exact, operation);
+    requireSameUsersFlag(options, restoreUsers, operation);
     return 'resume';
   }
   // `readRecordForRestore` handles the operations that restore the members' own data.
@@ -80,6 +83,23 @@ export function requireSameExactFlag(
     next: [
       ...(canUndo ? [`${coordinator()} restore undo   # rolls back, so that you can start again`] : []),
       `${resume}   # ${started.exact ? 'pause and stop Patroni first, because its previous leader key returns' : 'leaves Patroni paused'}`,
+    ].join('\n'),
+  });
+}
+
+/** The users are already in the snapshot that the operation installs. */
+export function requireSameUsersFlag(
+  started: OriginalRestoreOptions,
+  restoreUsers: boolean,
+  { resume, canUndo }: Pick<UnfinishedOperation, 'resume' | 'canUndo'>,
+): void {
+  if ((started.restoreUsers ?? restoreUsers) === restoreUsers) return;
+  throw new Failure({
+    exit: 'refused',
+    what: `the interrupted operation was started ${started.restoreUsers ? 'with' : 'without'} --restore-users, and can only finish that way`,
+    next: [
+      ...(canUndo ? [`${coordinator()} restore undo   # rolls back, so that you can start again`] : []),
+      resume,
     ].join('\n'),
   });
 }
