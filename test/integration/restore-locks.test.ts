@@ -128,8 +128,7 @@ test('a restore kills etcd, because a graceful shutdown would wait for watchers'
   const before = shutdowns();
   const watches = await watchKeys(world.cluster, world.nodes);
   const args = ['restore', world.file, '--yes', '--confirm', 'test'];
-  if (version === '3.4.23')
-    expectExit(await world.cluster.coordinator(args), 6, 'would miss writes');
+  if (version === '3.4.23') expectExit(await world.cluster.coordinator(args), 6, 'would miss writes');
   const outcome = await world.cluster.coordinator([...args, '--force']);
   for (const watch of watches) watch.kill('SIGKILL');
   expectExit(outcome, 0);

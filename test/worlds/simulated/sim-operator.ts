@@ -116,7 +116,11 @@ export class SimOperator {
       await this.#apply(replaced);
       await cluster.addHost(node);
       await this.#complete('bootstrap', (context) =>
-        cluster.commands.bootstrapHandler(context, { ...commonFlags, reset: false, disconnectClients: false }),
+        cluster.commands.bootstrapHandler(context, {
+          ...commonFlags,
+          reset: false,
+          disconnectClients: false,
+        }),
       );
     });
   }

@@ -120,7 +120,8 @@ async function restoreSnapshot(
   return withSnapshotArgument(context, cluster, { ...request, replacesCluster: true }, async (source) => {
     const { name, listing } = source;
     const resumes = (sha256: string): boolean =>
-      decideRestoreStart(interrupted, { dryRun, exact, restoreUsers, snapshot: { name, sha256 } }) === 'resume';
+      decideRestoreStart(interrupted, { dryRun, exact, restoreUsers, snapshot: { name, sha256 } }) ===
+      'resume';
     if (source.sha256 !== undefined && resumes(source.sha256)) return resumeRestore(context, flags.timeoutMs);
     return withOpenSnapshot(context.progress, source, async (snapshot) => {
       const { sha256 } = snapshot.copy;

@@ -29,3 +29,9 @@ test("another snapshot or --exact is refused, unless the interrupted operation r
   expect(() => decide({ alias: 'latest', exact: true })).toThrow('without --exact');
   expect(decide(snapshot('other'), interrupted('recover'))).toBe('begin');
 });
+
+test('a restore that was started with --restore-users does not resume without it', () => {
+  const facts = { ...interrupted(), options: { alias: 'latest', restoreUsers: true } };
+  expect(() => decide({ alias: 'latest' }, facts)).toThrow('with --restore-users');
+  expect(decide({ alias: 'latest', restoreUsers: true }, facts)).toBe('resume');
+});
