@@ -39,6 +39,13 @@ describe('after a finished restore', () => {
     restoreId = (await install(fake)).operation.id;
   });
 
+  it('does not move data back to a node that was removed since, and whose certificates are revoked', async () => {
+    dispute();
+    await fake.updateRecord({ unwanted: ['etcd1'] });
+    await expect(method()).rejects.toThrow('needs etcd1, removed since the restore');
+    expect(await method(undo({ without: ['etcd1'] }))).toBe('moveBack');
+  });
+
   it('restores the most up-to-date previous data at a higher revision, and only once', async () => {
     dispute('f'.repeat(16));
     fake.isAuthEnabled = true;
