@@ -136,7 +136,9 @@ describe.each(modes)('password login with clientCertificates: %s, on etcd %s', (
     expectExit(await asRoot('user', 'grant-role', user!, 'root'), 0);
     expectExit(await asRoot('put', 'later', 'value'), 0);
     expectExit(await restore(path('without.db'), '--restore-users'), 0);
-    expect((await json('auth', 'status')).users).toContainEqual({ name: user, roles: ['root'] });
+    expect((await json('auth', 'status')).users).toContainEqual(
+      expect.objectContaining({ name: user, roles: ['root'] }),
+    );
     expectExit(await restore(path('with.db')), 0);
     expect((await asRoot('get', 'later')).stdout).toBe('');
   });

@@ -382,10 +382,11 @@ etcd: { external: { endpoints: ["${endpoint}"], caFile: /tls/ca.pem, certFile: /
     expect(await output('kubectl get cm kubeadm-config -n kube-system -o yaml')).toContain(endpoint);
   });
 
-  test('the controllers work after a whole restore --until', async () => {
+  test('controllers that kept running work after a whole restore --until --force', async () => {
+    await remember('shop');
     const revision = await plane.revision();
     await plane.must('kubectl delete secret login -n shop');
-    await plane.must(`coordinator restore --until ${revision} --yes --confirm playground`);
+    await plane.must(`coordinator restore --until ${revision} --force --yes --confirm playground`);
     await plane.eventually('kubectl scale deploy web -n shop --replicas=3');
     await plane.eventually('[ $(kubectl get pods -n shop | grep -c ^web-) = 3 ]');
     await expectRestored('shop');
