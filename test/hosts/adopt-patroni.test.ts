@@ -108,7 +108,9 @@ function adoptDebian(lab: Lab): void {
     );
     // Patroni reads its TLS settings only at startup.
     await restartPatroni();
+    await patronictl('pause');
     await adoption.harden('etcd.plaintext.advertise');
+    await patronictl('resume');
     // It caches the member list, and keeps the idle http connection over which it fetched the new one.
     await restartPatroni();
     await waitForLockRenewal(database);

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ManualPage } from '../support/manual/page.js';
 import { needs } from '../tools/needs.js';
 import { asInManual } from './lab/as-shown.js';
+import { dependentUnitNames } from './lab/dependents.js';
 import { uninstallEtcdAndTools } from './lab/etcd-packages.js';
 import type { LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
@@ -101,17 +102,11 @@ function defineTests(lab: Lab): void {
     }
   }
 
-  /** Runs a command between the steps that its dry run prints, and returns that plan. */
-  async function runAsPlanned(args: string): Promise<string> {
-    const plan = await coordinator(`${args} --dry-run`);
-    const stepsUnder = (title: string) =>
-      [...plan.matchAll(new RegExp(`  ${title}:\\n((?: {4}.*\\n)+)`, 'g'))].flatMap(([, lines]) =>
-        lines!.trim().split(/\n +/),
-      );
-    for (const step of stepsUnder('before this change')) await follow(step);
-    await coordinator(args);
-    for (const step of stepsUnder('after it')) await follow(step);
-    return plan;
+  /** Follows the steps with which a command is refused, which include that command, and returns the refusal. */
+  async function followRefusal(args: string): Promise<string> {
+    const refusal = await coordinator(args, 6);
+    for (const step of linesAfter(refusal.split(/^ *or: /m)[0]!, /next:/)) await follow(step);
+    return refusal;
   }
 
   beforeAll(async () => {
@@ -181,6 +176,7 @@ function defineTests(lab: Lab): void {
     await expectUndisturbed();
     await coordinator('member replace etcd1 --yes');
     await expectUndisturbed();
+    await etcd3.must('systemctl', 'stop', ...dependentUnitNames);
     await editTopology('/name: spare/d');
     await coordinator(`${converge} --remove spare --confirm prod`);
     await expectUndisturbed();
@@ -206,36 +202,33 @@ function defineTests(lab: Lab): void {
         );
       }
     }
-    expect(await coordinator('certs rotate-ca --finish --yes')).toContain('restart --pending');
-    await coordinator('restart --pending --yes');
+    await coordinator('certs rotate-ca --finish --yes');
     await expectUndisturbed();
   });
 
-  test('auth enable is refused until the older Patroni is paused, and its steps do not disturb PostgreSQL', async () => {
+  test('auth enable is refused until Patroni is paused, and its steps do not disturb PostgreSQL', async () => {
     await replayShellBlock(operator, withPasswords(guide.step('etcdctl user add db1').text));
     const grants = linesAfter(await coordinator('auth enable --yes', 6), /next:/).slice(0, -1);
     expect(grants.join('\n')).toContain('--prefix=true /service/db2/');
     await replayShellBlock(operator, withPasswords(grants.join('\n')));
 
-    const refusal = await coordinator('auth enable --yes', 6);
-    expect(refusal).toContain('/service/db1/ (etcd1 3.0.2, etcd3 3.0.2)');
-    for (const step of linesAfter(refusal, /next:/)) await follow(step);
+    expect(await followRefusal('auth enable --yes')).toContain('/service/db1/ (etcd1 3.0.2, etcd3 3.0.2)');
     expect(await coordinator('auth status')).toContain('authentication is enabled');
     await expectUndisturbed();
   });
 
-  test('with authentication, the plans of a restart and an upgrade pause the older Patroni', async () => {
-    expect(await runAsPlanned('restart --yes')).toContain('patronictl pause --wait db1');
+  test('with authentication, a restart and an upgrade are refused until the older Patroni is paused', async () => {
+    expect(await followRefusal('restart --yes')).toContain('patronictl pause --wait db1');
     await expectUndisturbed();
     await editTopology('s/version: 3.6.18/version: 3.7.5/');
-    expect(await runAsPlanned(converge)).not.toContain('db2');
+    expect(await followRefusal(converge)).not.toContain('db2');
     await expectUndisturbed();
   });
 
-  test('apply warns that the older Patroni could not start without certificate identities, and its steps prevent that', async () => {
+  test('apply refuses because the older Patroni could not start without certificate identities, and its steps prevent that', async () => {
     await editTopology('s/^etcd:$/&\\n  clientCertificates: require/');
-    expect(await runAsPlanned(converge)).toMatch(
-      /warning: Patroni cluster \/service\/db1\/ \([^)]*\): .*cannot start again/,
+    expect(await followRefusal(converge)).toMatch(
+      /Patroni cluster \/service\/db1\/ \([^)]*\): .*cannot start again/,
     );
     await db1.replica.sh('systemctl restart patroni');
     await expectUndisturbed();

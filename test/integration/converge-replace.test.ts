@@ -146,17 +146,17 @@ test('a host at a new address replaces the member', async () => {
 test('a removed node whose agent still runs stays removed, and the result says so', async () => {
   await cluster.must(['member', 'remove', 'etcd2', '--yes']);
   const outcome = await converge(...confirmed);
-  expectExit(outcome, 0, 'stays removed');
+  expectExit(outcome, 3, 'stays removed');
   expect(outcome.stdout).toContain('Cluster test lacks etcd2');
   const { diagnosis } = JSON.parse((await lost.agentCommand(['status', '-o', 'json'])).stdout);
   expect(diagnosis).toMatchObject([{ action: { text: expect.stringContaining('member replace etcd2') } }]);
 });
 
-test('if a removed node has an unusable host, a script that asks for replacements exits with 3', async () => {
+test('if a removed node has an unusable host, the command exits with 3', async () => {
   await powerOff(lost);
   await expectNotReplaced('is enrolled as etcd2 in a cluster named test');
   await reinstall(lost);
-  await expectNotReplaced('--yes --confirm test', 0, ['--yes']);
+  await expectNotReplaced('--yes --confirm test', 3, ['--yes']);
   mkdirSync(join(lost.dataDir, 'member'), { recursive: true });
   await expectNotReplaced('contains etcd data');
 });

@@ -17,6 +17,7 @@ import {
 } from '../support/index.js';
 import { deleteDataFiles, powerOff } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
+import { BackgroundWriter } from '../worlds/loopback/writer.js';
 
 let world: HealingWorld;
 
@@ -183,4 +184,41 @@ test('three nodes move to new addresses one at a time, even if apply is killed t
   expectExit(await cluster.coordinator(['status']), 0);
   // The members still connect from 127.0.0.1.
   expectExit(await cluster.coordinator(['bootstrap', '--dry-run']), 0);
+});
+
+test("an application's last endpoint stays open until it has another, and Patroni's until it has restarted", async () => {
+  const { cluster, nodes } = world;
+  const [first, second, third] = nodes as [TestNode, TestNode, TestNode];
+  const withNewPorts = async (...moved: TestNode[]) => {
+    const ports = await freePorts(moved.length);
+    return moved.reduce(
+      (text, node, at) => text.replace(`clientPort: ${node.ports.client}`, `clientPort: ${ports[at]}`),
+      await topologyWith(new Map()),
+    );
+  };
+  for (const node of nodes) world.admin(node).close();
+  const writer = await BackgroundWriter.start(cluster, 'single/', [first]);
+  await writer.waitForWrites(1);
+  const stranded = /is connected to etcd0 .*, and to no remaining endpoint[\s\S]*--disconnect-clients/;
+  expectExit(await apply(await withNewPorts(first), '--yes'), 6, stranded);
+  const remove = ['member', 'remove', first.name, '--dry-run'];
+  expectExit(await cluster.coordinator(remove), 6, stranded);
+  expectExit(await cluster.coordinator([...remove, '--disconnect-clients']), 0);
+  await writer.stop();
+
+  // These are the keys of a Patroni that starts.
+  const startPatroni = async () => {
+    const lease = (await cluster.etcdctl(['lease', 'grant', '3600'], [third])).stdout.split(' ')[1];
+    const member = '{"conn_url":"postgres://pg/postgres","api_url":"http://pg/patroni","version":"4.1.6"}';
+    expectExit(
+      await cluster.etcdctl(['put', '/service/db/members/pg1', member, `--lease=${lease}`], [third]),
+      0,
+    );
+  };
+  await startPatroni();
+  expectExit(await apply(await withNewPorts(first), '--yes'), 0, 'systemctl restart patroni');
+  const others = await withNewPorts(second, third);
+  expectExit(await apply(others, '--yes'), 6, 'has not been restarted', 'patronictl pause --wait db');
+  await startPatroni();
+  expectExit(await apply(others, '--dry-run'), 0);
 });

@@ -100,6 +100,8 @@ test("auth enable grants Patroni's own namespace, and status then names the user
   await world.etcdctl('user', 'add', 'pg:right');
   await world.etcdctl('role', 'add', 'pg');
   await world.etcdctl('user', 'grant-role', 'pg', 'pg');
+  expectExit(await cluster.coordinator(['auth', 'enable', '--yes']), 6, 'patronictl pause --wait db');
+  await world.put('/x/y/db/config', '{"pause":true}');
   const { stderr } = await cluster.must(['auth', 'enable', '--yes']);
   expect(stderr).toMatch(
     /warning: Patroni cluster \/x\/y\/db\/ \(pg1 3\.0\.2\)[\s\S]*next: .*patronictl resume --wait db/,

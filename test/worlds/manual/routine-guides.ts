@@ -52,7 +52,8 @@ export function defineRoutineGuideTests(): void {
     // etcdctl would prompt for the password.
     for (const command of guide.step('etcdctl user add db1').commands.slice(1))
       await run(...command.replace('user add db1', '$&:secret').split(' ').slice(1));
-    await replay.run('patroni', 'auth enable --dry-run');
+    await replay.run('patroni', 'auth enable --dry-run', { code: 6 });
+    await run('put', '/service/db1/config', '{"failsafe_mode":true,"pause":true}');
     await replay.run('patroni', 'auth enable', { more: yes });
     expect((await cluster.must(['auth', 'status'])).stdout).toContain('authentication is enabled');
   });
