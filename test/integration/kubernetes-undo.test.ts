@@ -383,6 +383,8 @@ etcd: { external: { endpoints: ["${endpoint}"], caFile: /tls/ca.pem, certFile: /
   });
 
   test('controllers that kept running work after a whole restore --until --force', async () => {
+    // `remember` omits this Service, which remains if the earlier tests are skipped.
+    await plane.must('kubectl delete svc admin -n shop --ignore-not-found');
     await remember('shop');
     const revision = await plane.revision();
     await plane.must('kubectl delete secret login -n shop');
