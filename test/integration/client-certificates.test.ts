@@ -196,4 +196,12 @@ describe.each(modes)('password login with clientCertificates: %s, on etcd %s', (
     expectExit(await restore('undo'), 6);
     expectExit(await restore(path('with.db')), 0);
   });
+
+  test("without a quorum, a snapshot that lacks the agents' user needs --force, which disables authentication", async () => {
+    await Promise.all(cluster.nodes.map((node) => wipeDataDir(node, 'killed')));
+    expectExit(await restore(path('with.db')), 6, '--force');
+    expectExit(await restore(path('with.db'), '--force'), 3, 'could not keep authentication enabled');
+    expectExit(await run('auth', 'enable', '--yes'), 0);
+    expect(await json('auth', 'status')).toMatchObject({ enabled: true });
+  });
 });

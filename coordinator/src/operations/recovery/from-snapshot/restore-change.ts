@@ -143,7 +143,7 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
     ) {
       requireRestorable({ ...facts, keepsReserve: hasQuorum && !force }, refused);
       refuseOutdatedLatest(this.request, facts.nodes);
-      const auth = { record, facts: authFacts, restoreUsers };
+      const auth = { record, facts: authFacts, restoreUsers, force };
       const prepared = await prepareSnapshot(
         { cluster, progress, links, binary: etcd.change?.program, auth },
         snapshot,
@@ -182,7 +182,7 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
       space,
       reviewed: { findings },
     } = tested;
-    requireLoginUser(auth.after, authFacts.login);
+    requireLoginUser(auth.after, authFacts.login, this.request.force !== undefined);
     const hasQuorum = authFacts.live !== undefined;
     const risks = [
       // `--bump-revision` asks for that revision.

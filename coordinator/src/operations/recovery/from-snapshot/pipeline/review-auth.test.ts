@@ -50,6 +50,7 @@ interface Situation {
   readonly isForeign?: boolean;
   readonly restoreUsers?: boolean;
   readonly isTruncated?: boolean;
+  readonly force?: boolean;
   readonly facts?: Partial<AuthFacts>;
 }
 
@@ -86,6 +87,7 @@ async function review({
     record,
     facts,
     restoreUsers,
+    force: more.force ?? false,
   });
   const { enabled, users } = edit.tables ?? restored;
   return {
@@ -169,6 +171,16 @@ it('in an emergency, authentication stays enabled without a refusal, and the use
 it('in an emergency, authentication is not enabled on data that would lock the agents out', async () => {
   const facts = { stored: { enabled: true }, login: 'agents' };
   expect(await review({ restored: tablesOf(false), facts })).toMatchObject({ enabled: false, risks: [] });
+});
+
+it("in an emergency, --force disables authentication in data that lacks the agents' user, which status reports", async () => {
+  const situation = { restored: current, facts: { login: 'agents' } };
+  expect(await review(situation)).toMatchObject({ enabled: true });
+  expect(await review({ ...situation, force: true })).toMatchObject({
+    enabled: false,
+    users: ['app:new', 'root:new'],
+    record: { enabled: true, unconfirmed: true },
+  });
 });
 
 it('unreadable current users are a risk, and accepting it keeps authentication enabled', async () => {

@@ -37,6 +37,7 @@ import {
   combineAuthTables,
   expectedAuth,
   findClashes,
+  locksOutAgents,
   type UserSource,
 } from '../plan/authentication.js';
 import type { OpenSnapshot } from './open-snapshot.js';
@@ -48,6 +49,8 @@ export interface AuthRequest {
   readonly record: ClusterRecord;
   readonly facts: AuthFacts;
   readonly restoreUsers: boolean;
+  /** Disables authentication if the agents would otherwise be locked out. */
+  readonly force?: boolean;
   /** Set for an undo. The data is then the cluster's own, and authentication is not kept if the restore enabled it. */
   readonly undo?: { readonly wasAuthEnabled: boolean | undefined };
 }
@@ -111,6 +114,8 @@ async function prepareEdit(
   const wasEnabled = facts.live?.enabled === true || expectedAuth(facts)?.enabled === true;
   const staysEnabled = source === 'requested' ? (undo?.wasAuthEnabled ?? wasEnabled) : wasEnabled;
   const needsCurrent = needsCurrentUsers(snapshot, request, source);
+  if (!needsCurrent && request.force && locksOutAgents(snapshot.auth, login))
+    return withoutAuthentication(snapshot, facts);
   if (!needsCurrent && (snapshot.auth.enabled || !staysEnabled || source === 'current'))
     return unedited(snapshot, facts, source);
   const current = needsCurrent ? await readCurrentTables(cluster, progress, record) : undefined;
@@ -143,6 +148,14 @@ function needsCurrentUsers(
   const isSameHistory =
     undo !== undefined || hasFounded(lineage?.memberIds ?? [], [record.clusterId]) === true;
   return !isSameHistory || lineage === undefined || lineage.authRevision !== live.revision;
+}
+
+/** The restore then adds the agents' user, and `status` reports that authentication is disabled. */
+async function withoutAuthentication(snapshot: OpenSnapshot, facts: AuthFacts): Promise<AuthEdit> {
+  const tables = { ...(await readSnapshot(await snapshot.localPath(), readAuthTables)), enabled: false };
+  const before = expectedAuth(facts) ?? { enabled: true };
+  const after = authSettingsOf(tables);
+  return { review: { source: 'fallback', before, after, isEdited: true, clashes: [] }, tables };
 }
 
 function unedited({ auth }: OpenSnapshot, facts: AuthFacts, source: UserSource): AuthEdit {

@@ -121,14 +121,31 @@ export function findClashes(
   });
 }
 
-/** Throws Failure if the agents and the coordinator, who log in as `user`, would be locked out of the restored data. */
-export function requireLoginUser({ enabled, users }: AuthSettings, user: string | undefined): void {
-  if (user === undefined || !enabled) return;
-  if (users.some(({ name, roles }) => name === user && roles.includes('root'))) return;
+/** Whether the agents and the coordinator, who log in as `user`, would be locked out of the restored data. */
+export function locksOutAgents({ enabled, users }: AuthSettings, user: string | undefined): boolean {
+  if (user === undefined || !enabled) return false;
+  return !users.some(({ name, roles }) => name === user && roles.includes('root'));
+}
+
+/**
+ * Only the running cluster has that user's password hash, so this refuses only if its users cannot be read.
+ *
+ * @param hasForceOption false for a command that has no `--force` of its own
+ */
+export function requireLoginUser(
+  settings: AuthSettings,
+  user: string | undefined,
+  hasForceOption = true,
+): void {
+  if (!locksOutAgents(settings, user)) return;
+  const command = hasForceOption
+    ? rerunCommandWithFlag('--force')
+    : `${coordinator()} restore SNAPSHOT --force`;
   throw new Failure({
     exit: 'refused',
     what: `the snapshot has authentication enabled but no user ${user} with the root role`,
     ...loginUserMissingAdvice(),
+    next: `choose a newer snapshot: ${coordinator()} snapshot list\nor: ${command}   # restores with authentication disabled, until you run auth enable`,
   });
 }
 
@@ -165,7 +182,7 @@ export function authRisks(facts: AuthFacts, review: AuthReview, etcd: EtcdVersio
 /** The line of the plan that says where the users come from. There is none if the snapshot needs no edit. */
 export function describeUsers({ source, isEdited, after }: AuthReview): string[] {
   if (!isEdited) return [];
-  const state = `authentication ${after.enabled ? 'is enabled' : 'stays disabled'}`;
+  const state = `authentication ${after.enabled ? 'is enabled' : 'is disabled'}`;
   if (source === 'current')
     return [
       `${state}, and users, passwords and permissions keep their current values`,
