@@ -72,7 +72,12 @@ async function deleteSeparately(script: string) {
 }
 
 /** Expects exactly one delete in `data log` after the revision, apart from the turnover, and runs its undo. */
-async function pasteUndo(after: number, subject: string | RegExp, edit = (command: string) => command) {
+async function pasteUndo(
+  after: number,
+  subject: string | RegExp,
+  edit = (command: string) => command,
+  code = 0,
+) {
   const log = await plane.must('coordinator data log /registry/');
   const rows = [...log.stdout.matchAll(/^\S* +(\d+)\S* +delete +\S+ +(.*)$/gm)].filter(
     ([, revision, roots]) => Number(revision) > after && !/^[\w.]+\/ci\//.test(roots!),
@@ -86,7 +91,9 @@ async function pasteUndo(after: number, subject: string | RegExp, edit = (comman
   expect(log.stdout).not.toMatch(/\/events\/|update .*\/registry\/leases/);
   const undo = new RegExp(`^to undo .* at revision ${rows[0]?.[1]}: (.*)$`, 'm');
   expect(log.stderr).toMatch(undo);
-  const { stdout, stderr } = await plane.must(`${edit(undo.exec(log.stderr)![1]!)} --yes`);
+  const outcome = await plane.run(`${edit(undo.exec(log.stderr)![1]!)} --yes`);
+  expectExit(outcome, code);
+  const { stdout, stderr } = outcome;
   expect(stderr + stdout).not.toMatch(new RegExp(`${password}|busy/`));
   expect(stderr + stdout).not.toMatch(/^restore .* ci\//m);
   return (stderr + stdout).replace(/ +/g, ' ');
@@ -254,8 +261,11 @@ describe.runIf(hasTools)('Kubernetes', () => {
       cascade: { kind: 'namespace', name: 'shop' },
     });
     await compact();
-    const printed = await pasteUndo(revision, /^namespace\/shop\b/, (undo) =>
-      undo.replace(/ --only (?!namespace)\S+/g, ''),
+    const printed = await pasteUndo(
+      revision,
+      /^namespace\/shop\b/,
+      (undo) => undo.replace(/ --only (?!namespace)\S+/g, ''),
+      3,
     );
     discovery = sleep(discoveryMs);
     await expectRestored('shop');
@@ -330,7 +340,10 @@ describe.runIf(hasTools)('Kubernetes', () => {
       1,
       'found no deletion of namespace shopp',
     );
-    expect(await output('coordinator data restore --namespace shop --yes')).toContain('nothing to restore');
+    // The Service `admin` still cannot get its node port.
+    const repeated = await plane.run('coordinator data restore --namespace shop --yes');
+    expectExit(repeated, 3, 'service/shop/admin');
+    expect(repeated.stdout).toContain('nothing to restore');
     await discovery;
     for (const [namespace, { kinds, objects }] of before)
       expect
