@@ -28,7 +28,7 @@ let target: TestCluster;
 
 const overTls = () => ['--endpoints', source.tlsURLs.join(','), ...source.tlsOptions];
 const overHttp = () => ['--endpoints', source.plainURL];
-const migrate = (...args: string[]) => ['migrate', '--settle', '1s', '-o', 'json', ...args];
+const migrate = (...args: string[]) => ['migrate', '--settle', '1s', '--discard-v2', '-o', 'json', ...args];
 
 /** Runs etcdctl against the target as an application that still has its old CA file and certificate. */
 function application(...args: string[]) {
@@ -93,6 +93,23 @@ describe.runIf(needs('etcd 3.2', 'cfssl')).each(setups)(
         isWriting = false;
         await writer;
       }
+      expect(target.record()).toEqual(before);
+    });
+
+    test('is refused if the source has v2 keys, or an idle Patroni that is not paused', async () => {
+      const before = target.record();
+      expectExit(
+        await target.coordinator(['migrate', ...overTls(), ...confirmed]),
+        6,
+        '1 key in the v2 store',
+        '--discard-v2',
+      );
+      const ID = longLease + expiringLease;
+      await source.call('lease/grant', { ID, TTL: 3600 });
+      await source.put('/service/db/members/pg1', '{"api_url":"","conn_url":""}', ID);
+      const outcome = await target.coordinator(migrate(...overTls(), ...confirmed));
+      await source.call('kv/lease/revoke', { ID });
+      expectExit(outcome, 6, 'Patroni is not paused in /service/db/');
       expect(target.record()).toEqual(before);
     });
 

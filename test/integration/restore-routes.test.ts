@@ -272,7 +272,7 @@ describe.runIf(needs('s3'))('the routes that replace the data', () => {
       await source.must(['bootstrap', '--yes']);
       await writeApplicationKeys('pg1', source, pausedConfig);
       await writeApplicationKeys('pg2');
-      const args = ['migrate', '--replace', '--settle', '1s', ...confirmed];
+      const args = ['migrate', '--replace', '--force', '--settle', '1s', ...confirmed];
       const outcome = await cluster.coordinator(args, {
         env: await source.etcdctlVariables(),
         timeoutMs: waitMs,

@@ -262,6 +262,7 @@ deleted. To roll back, run coordinator restore undo. To resume after an interrup
     options: {
       ...foreignClusterOptions,
       replace: flagOption('--replace', 'proceed even if this cluster has keys; they are moved aside'),
+      discardV2: flagOption('--discard-v2', 'proceed even if the source has v2 keys; they are not copied'),
       force,
       settleMs: parsedOption(
         '--settle <duration>',

@@ -13,9 +13,9 @@ import { MigrateChange, type ObservedMigration } from '../../../operations/adopt
 import { startPatroniSteps } from '../../../operations/adopt/migrate/plan/move-patroni.js';
 import {
   type CertificateReuse,
+  checkV2Keys,
   keyCountText,
   type MigrationSourceFacts,
-  v2KeyWarnings,
 } from '../../../operations/adopt/migrate/plan/plan-migration.js';
 import { isMigrationResumable, resumeMigration } from '../../../operations/adopt/migrate/resume-migration.js';
 import type { RestorePlan } from '../../../operations/recovery/from-snapshot/plan/plan-restore.js';
@@ -141,7 +141,8 @@ function migratedView(source: MigrationSourceFacts, result: MigrationResult): Co
     ].join('\n'),
     exit: restore?.exit ?? 'ok',
     notes: [
-      ...v2KeyWarnings(source).map((line) => `warning: ${line}`),
+      // The first run has accepted any v2 keys, and a resumed one must not fail now.
+      ...checkV2Keys(source, true),
       ...(restore?.notes ?? []),
       ...(patroniPrefixes.length > 0 ? [patronictlHint] : []),
       ...startPatroniSteps(patroniPrefixes).map(nextStep),

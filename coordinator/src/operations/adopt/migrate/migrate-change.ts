@@ -7,7 +7,6 @@ import type { CommandContext } from '../../../base/context.js';
 import { durationText } from '../../../base/durations.js';
 import { authenticationOf } from '../../../cluster/patroni/observe-patroni.js';
 import { etcdSetupOf, type PatroniSearch } from '../../../cluster/patroni/plan/facts.js';
-import { patronictlCommand, patronictlHint } from '../../../cluster/patroni/plan/patronictl.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { saveMigration } from '../../../store/state/migration-record.js';
@@ -29,6 +28,8 @@ import {
 import { sourcePatroniWarnings } from './plan/move-patroni.js';
 import {
   type CertificateReuse,
+  checkReplacedPatroni,
+  checkV2Keys,
   keyCountText,
   type MigrationSourceChanges,
   type MigrationSourceFacts,
@@ -36,7 +37,6 @@ import {
   requireMigratable,
   requireNoAuthLockout,
   requireWritesStopped,
-  v2KeyWarnings,
 } from './plan/plan-migration.js';
 import {
   changesSinceRevision,
@@ -50,6 +50,7 @@ import { agentsWithoutCertificate, observeMigrationTarget, testSourceCertificate
 export interface MigrateRequest {
   readonly source: ForeignConnection;
   readonly replace: boolean;
+  readonly discardV2?: boolean;
   /** Accepts the restore's risks to the target's applications. */
   readonly force?: boolean;
   /** A dry run only warns about writers, so that it can be used before the applications are stopped. */
@@ -87,11 +88,12 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
   ) {}
 
   async observe(scope: ResourceScope): Promise<ObservedMigration> {
-    const { source: connection, replace, dryRun } = this.request;
+    const { source: connection, replace, discardV2 = false, dryRun } = this.request;
     const maintenance = await openMaintenanceContext(this.context.stateDir);
     const source = await observeMigrationSource(connection, maintenance.cluster, maintenance.record);
     const target = await observeMigrationTarget(maintenance);
     requireMigratable(source, target, replace, dryRun);
+    checkV2Keys(source, discardV2);
     this.taken ??= await this.takeSnapshot(maintenance.cluster.state, source.revision);
     const restore = await this.taken.change.observe(scope);
     return {
@@ -108,7 +110,8 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
   }
 
   plan({ source, target, changes, patroni, restore, withoutCertificate }: ObservedMigration): RestorePlan {
-    if (!this.request.dryRun) requireWritesStopped(changes, patroni);
+    const { dryRun, discardV2 = false, force = false } = this.request;
+    if (!dryRun) requireWritesStopped(changes, patroni);
     requireNoAuthLockout(restore.auth.after, restore.etcd.version, withoutCertificate, source);
     // Omit the restore's warning that the snapshot is from another cluster.
     const plan = this.taken!.change.plan({ ...restore, tested: { ...restore.tested, warnings: [] } });
@@ -117,17 +120,19 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
       .filter(
         ({ currentLeader, restoredLeader }) => currentLeader !== null && currentLeader !== restoredLeader,
       )
-      .map(
-        ({ prefix }) =>
-          `Patroni cluster ${prefix} uses the target and loses its leader key, which can promote a replica; first run ${patronictlCommand('pause --wait', prefix)} and stop Patroni; ${patronictlHint}`,
-      );
+      .map(({ prefix }) => prefix);
     const targetSetup = etcdSetupOf(restore.cluster.topology, {
       versions: [restore.etcd.version],
       authentication: authenticationOf(restore.auth.after),
     });
     const writers =
       changes.kind === 'writing'
-        ? [`clients are writing to the source (${changes.evidence}); stop them before you migrate`]
+        ? [
+            warning(
+              'existing',
+              `clients are writing to the source (${changes.evidence}); stop them before you migrate`,
+            ),
+          ]
         : [];
     return {
       ...plan,
@@ -136,12 +141,12 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
           ? []
           : [`${target.name} has ${keyCountText(target.keys)}, which will be moved aside`],
       warnings: [
-        ...[...sourcePatroniWarnings(patroni, targetSetup), ...writers, ...v2KeyWarnings(source)].map(
-          (text) => warning('existing', text),
-        ),
+        ...sourcePatroniWarnings(patroni, targetSetup),
+        ...writers,
+        ...checkV2Keys(source, discardV2),
         ...plan.warnings,
         ...reviewWarnings(findings),
-        ...replacedPatroni.map((text) => warning('requested', text)),
+        ...checkReplacedPatroni(replacedPatroni, force || dryRun),
       ],
       steps: [...plan.steps, ...finishMigrationSteps],
     };

@@ -1,6 +1,14 @@
 /** Reads the source of a migration. Every request is a read, so the source's keys, users and members never change. */
 
-import { EtcdError, type ForeignEtcdClient, type KeyRange, parseEtcdVersion } from '@etcd-agent/etcd';
+import {
+  EtcdError,
+  type ForeignEtcdClient,
+  type KeyMetadata,
+  type KeyRange,
+  type LeaseReader,
+  parseEtcdVersion,
+  walkKeys,
+} from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
 import { unmanagedEtcdctlCommand } from '../../../base/advice/adoption/unmanaged-etcdctl.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
@@ -25,6 +33,7 @@ import type { MigrationSourceChanges, MigrationSourceFacts } from './plan/plan-m
 export const sourceReadMsMax = 60_000;
 const healthMsMax = 15_000;
 const percentStep = 10;
+const scanPageKeys = 2_000;
 const allKeys: KeyRange = { from: Uint8Array.of(0), end: 'toLast' };
 
 /** Checks every given endpoint. Throws Failure if one is unhealthy or belongs to the target or to another cluster. */
@@ -93,7 +102,26 @@ export async function observeMigrationSource(
 
 /** A failed read is part of the result. */
 export function searchSourcePatroni(source: ForeignConnection): Promise<PatroniSearch> {
-  return withSource(source, (client) => findPatroniClusters(LiveKeyReader.over(client)));
+  return withSource(source, async (client) => {
+    const search = await findPatroniClusters(LiveKeyReader.over(client));
+    if (search.problem === null) return search;
+    const scanned = await findPatroniClusters(
+      LiveKeyReader.over({ ...client, listLeases: () => scanLeasedKeys(client) }),
+    );
+    return scanned.problem === null ? scanned : search;
+  });
+}
+
+/** etcd 3.2 cannot list its leases. Each page of keys stands for one lease, because the search needs no IDs. */
+async function* scanLeasedKeys(client: ForeignEtcdClient): ReturnType<LeaseReader['listLeases']> {
+  const pages = walkKeys<KeyMetadata>({
+    range: allKeys,
+    revision: '0',
+    limit: () => scanPageKeys,
+    call: (run) => run({ page: (range, limit) => client.range({ ...range, limit, keysOnly: true }) }),
+  });
+  for await (const { keys } of pages)
+    yield { id: '', keys: keys.filter(({ lease }) => lease !== '0').map(({ key }) => key) };
 }
 
 /** Reports what has changed on the source since `revision`. */

@@ -1,5 +1,6 @@
 /** The steps that move Patroni from the source to the target. Unless it is paused, Patroni stops PostgreSQL when it exits. */
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../../../base/advice/warning.js';
 import { describeConflict, findPatroniConflicts } from '../../../../cluster/patroni/plan/conflicts.js';
 import type { EtcdSetup, PatroniSearch } from '../../../../cluster/patroni/plan/facts.js';
 import { patronictlCommands, summarizeClusters } from '../../../../cluster/patroni/plan/patronictl.js';
@@ -7,7 +8,7 @@ import { patronictlCommands, summarizeClusters } from '../../../../cluster/patro
 export const pauseBeforeStopAdvice = 'pause any Patroni before you stop it, or PostgreSQL stops too';
 
 /** `target` is the cluster as it will be after the migration. */
-export function sourcePatroniWarnings(search: PatroniSearch, target: EtcdSetup): string[] {
+export function sourcePatroniWarnings(search: PatroniSearch, target: EtcdSetup): Warning[] {
   const prefixes = search.clusters.map(({ prefix }) => prefix);
   const move = {
     message: `Patroni uses the source (${summarizeClusters(prefixes)}); ${pauseBeforeStopAdvice}`,
@@ -18,11 +19,17 @@ export function sourcePatroniWarnings(search: PatroniSearch, target: EtcdSetup):
     .filter(({ severity }) => severity !== 'note')
     .map(({ message }) => `on the target, ${message}; see docs/guides/patroni.md#known-conflicts`);
   return [
-    ...(prefixes.length > 0 ? [describeConflict(move)] : []),
-    ...conflicts,
+    ...(prefixes.length > 0 ? [warning('existing', describeConflict(move))] : []),
+    // Patroni stays paused until the printed steps have shown that it works on the target.
+    ...conflicts.map((text) => warning('unknown', text)),
     ...(search.problem === null
       ? []
-      : [`cannot search the source for Patroni, because ${search.problem}; ${pauseBeforeStopAdvice}`]),
+      : [
+          warning(
+            'unknown',
+            `cannot search the source for Patroni, because ${search.problem}; ${pauseBeforeStopAdvice}`,
+          ),
+        ]),
   ];
 }
 

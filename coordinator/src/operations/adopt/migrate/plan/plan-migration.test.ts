@@ -1,11 +1,12 @@
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
 import {
+  checkReplacedPatroni,
+  checkV2Keys,
   type MigrationSourceFacts,
   type MigrationTargetFacts,
   requireMigratable,
   requireNoAuthLockout,
-  v2KeyWarnings,
 } from './plan-migration.js';
 
 const version = (text: string) => parseEtcdVersion(text)!;
@@ -73,6 +74,14 @@ it.each([
   },
 );
 
-it('v2 keys and an unreadable v2 store cause a warning', () => {
-  expect(([0, 3, 'unknown'] as const).map((v2Keys) => v2KeyWarnings({ v2Keys }).length)).toEqual([0, 1, 1]);
+it('v2 keys require --discard-v2, and an unreadable v2 store only causes a warning', () => {
+  expect(() => checkV2Keys({ v2Keys: 3 }, false)).toThrow('3 keys in the v2 store');
+  expect(checkV2Keys({ v2Keys: 3 }, true)).toHaveLength(1);
+  expect(checkV2Keys({ v2Keys: 'unknown' }, false)).toHaveLength(1);
+  expect(checkV2Keys({ v2Keys: 0 }, false)).toEqual([]);
+});
+
+it('a Patroni that runs on the target requires --force', () => {
+  expect(() => checkReplacedPatroni(['/service/db/'], false)).toThrow('uses the target');
+  expect(checkReplacedPatroni(['/service/db/'], true)).toHaveLength(1);
 });

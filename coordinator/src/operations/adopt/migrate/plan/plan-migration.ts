@@ -13,12 +13,21 @@ import { unmanagedEtcdctlCommand } from '../../../../base/advice/adoption/unmana
 import { unmanagedNoSpaceAdvice } from '../../../../base/advice/adoption/unmanaged-no-space.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { rerunAdvice } from '../../../../base/advice/retry.js';
-import { coordinator, rerunCommandWithFlag } from '../../../../base/advice/suggested-commands.js';
+import {
+  coordinator,
+  rerunCommand,
+  rerunCommandWithFlag,
+} from '../../../../base/advice/suggested-commands.js';
+import { refuseHarm, type Warning, warning } from '../../../../base/advice/warning.js';
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
 import { authDivergenceWarning } from '../../../../cluster/auth/plan/authentication.js';
 import type { PatroniSearch } from '../../../../cluster/patroni/plan/facts.js';
-import { summarizeClusters, withPatronictlHint } from '../../../../cluster/patroni/plan/patronictl.js';
+import {
+  patronictlCommands,
+  summarizeClusters,
+  withPatronictlHint,
+} from '../../../../cluster/patroni/plan/patronictl.js';
 import { pauseBeforeStopAdvice, stopPatroniSteps } from './move-patroni.js';
 
 export interface MigrationSourceFacts {
@@ -160,14 +169,39 @@ export function requireNoAuthLockout(
     );
 }
 
-export function v2KeyWarnings({ v2Keys }: Pick<MigrationSourceFacts, 'v2Keys'>): string[] {
+/** A dry run refuses too, so that the operator finds out before the applications are stopped. */
+export function checkV2Keys({ v2Keys }: Pick<MigrationSourceFacts, 'v2Keys'>, discardV2: boolean): Warning[] {
   if (v2Keys === 0) return [];
-  const found =
-    v2Keys === 'unknown'
-      ? "the source's v2 store could not be read (check that the first endpoint is a client URL, not a peer URL)"
-      : `the source has ${keyCountText(v2Keys)} in the v2 store`;
+  const effect = 'v2 keys are not migrated, so applications that use the v2 API must switch to the v3 API';
+  if (v2Keys === 'unknown')
+    return [
+      warning(
+        'unknown',
+        `the source's v2 store could not be read (check that the first endpoint is a client URL, not a peer URL); ${effect}`,
+      ),
+    ];
+  const harm = {
+    what: `the source has ${keyCountText(v2Keys)} in the v2 store; ${effect}`,
+    next: `move those applications and delete their v2 keys (see docs/guides/harden.md#the-v2-api), then: ${rerunCommand()}`,
+  };
   return [
-    `${found}; v2 keys are not migrated, so applications that use the v2 API must switch to the v3 API`,
+    refuseHarm(harm, { flag: '--discard-v2', isGiven: discardV2, effect: 'leaves them on the source' }),
+  ];
+}
+
+/** @param prefixes the Patroni clusters whose leader key on the target the migration replaces */
+export function checkReplacedPatroni(prefixes: readonly string[], isAccepted: boolean): Warning[] {
+  if (prefixes.length === 0) return [];
+  const harm = {
+    what: `Patroni cluster ${summarizeClusters(prefixes)} uses the target and loses its leader key, which can promote a replica`,
+    next: withPatronictlHint([
+      ...patronictlCommands('pause --wait', prefixes),
+      'on every database host: systemctl stop patroni   # PostgreSQL keeps running while Patroni is paused',
+      `when its leases have expired: ${rerunCommand()}`,
+    ]).join('\n'),
+  };
+  return [
+    refuseHarm(harm, { flag: '--force', isGiven: isAccepted, effect: 'replaces its keys while it runs' }),
   ];
 }
 
