@@ -1,9 +1,10 @@
 /** Tests the output and effects of `coordinator recover` after a majority is killed, wiped or unreachable. */
 
 import { join } from 'node:path';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import {
   describeOutcome,
+  expectExit,
   type ProgramOutcome,
   programPaths,
   rotatingEtcdVersion,
@@ -11,7 +12,7 @@ import {
 } from '../support/index.js';
 import { listDirectory } from '../support/list-directory.js';
 import { rotatingSample } from '../support/rotation.js';
-import { etcdctl } from '../worlds/loopback/etcd-access.js';
+import { etcdctl, requestV2 } from '../worlds/loopback/etcd-access.js';
 import { powerOff, wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { loseMajority } from '../worlds/loopback/loading-survivor.js';
@@ -45,6 +46,27 @@ test('recover keeps every acknowledged write in the WAL of a survivor that is st
   await world.expectWritesKept(written);
   expect(stderr).toContain('replay the raft log of etcd0');
   expect(stderr).not.toContain('discarded');
+});
+
+test('recover exits with code 3 if it omits v2 keys, which stay in the quarantine', { tags: 'extended' }, async () => {
+  const world = await HealingWorld.start({
+    version: '3.4.23',
+    arrange: (cluster) =>
+      cluster.writeTopology(cluster.topologyText().replace('etcd: {', '$& options: { enable-v2: true },')),
+  });
+  onTestFinished(() => world.close());
+  const { cluster } = world;
+  const survivor = cluster.node('etcd0');
+  expect(await requestV2(cluster, survivor, 'PUT', 'flannel')).toBe(201);
+  await Promise.all(world.nodes.slice(1).map((node) => wipeDataDir(node, 'killed')));
+  await waitFor('the loss of quorum', async () => (await world.list()) === undefined, 120_000);
+  const outcome = await cluster.coordinator(['recover', ...confirmed], { timeoutMs: 240_000 });
+  expectExit(outcome, 3, 'The keys of the v2 API stay only in the quarantined data');
+  const quarantine = `${survivor.dataDir}.quarantine-${cluster.record()!.bootstrapId}`;
+  const args = ['snapshot', 'save', join(cluster.dir, 'out.db'), '--data-dir', quarantine];
+  const salvaged = await cluster.coordinator([...args, '--etcd', cluster.binaries.etcd]);
+  expectExit(salvaged, 3, `etcdctl backup --data-dir ${quarantine} `);
+  expect(salvaged.stdout).toContain('v2 API (/flannel)');
 });
 
 describe('a cluster of 3 members', () => defineTests(3));

@@ -27,6 +27,7 @@ test.each([
     [objectAt('namespaces/shop', 'Namespace/shop', { isMarked: true })],
     { action: 'skip' },
   ],
+  ['a root without its owner is blocked', orphan, [], { action: 'skip', isBlocked: true }],
   ['an existing object is kept even without its owner', orphan, [orphan], { action: 'keep' }],
   [
     'an unreadable object does not overwrite a terminating one',

@@ -35,7 +35,7 @@ export interface RestorePlan extends WriteOrder {
   readonly prerequisites: readonly CascadeTarget[];
   /** The objects that were created again, and that the operator could delete to get the previous ones. */
   readonly replaceable: readonly PlannedObject[];
-  /** The objects that stay deleted, because their Namespace, CRD or address is unavailable. */
+  /** The objects that stay deleted, because their Namespace, CRD, owner or address is unavailable. */
   readonly blocked: readonly PlannedObject[];
   /** The keys of kept objects that an earlier restore left with the revision of another object of their resource. */
   readonly rewrites: readonly string[];

@@ -136,6 +136,20 @@ it('an idle Patroni on the source must be paused before it is stopped', async ()
   await world.outline(world.change);
 });
 
+it('an idle Patroni is also found on a source that cannot list its leases', async () => {
+  const world = await setUp();
+  world.source.canListLeases = false;
+  runPatroni(world, {});
+  await expect(world.migrate()).rejects.toThrow('Patroni still uses the source');
+});
+
+it('a source with v2 keys is refused before its snapshot is downloaded', async () => {
+  const { migrate, download } = await setUp();
+  vi.spyOn(clientModule, 'readV2Store').mockResolvedValue({ kind: 'served', keys: 2 });
+  await expect(migrate()).rejects.toThrow('2 keys in the v2 store');
+  expect(download).not.toHaveBeenCalled();
+});
+
 it('a dry run prints the steps that move Patroni', async () => {
   const world = await setUp({ dryRun: true });
   runPatroni(world, {});

@@ -10,6 +10,8 @@ export class ForeignMember {
   hash = 1;
   /** If true, its member list has no other member. */
   isAlone = false;
+  /** False for etcd 3.2. */
+  canListLeases = true;
   compactRevision = '0';
   alarms: { type: string }[] = [];
   status = { memberId: '1', leader: '1', clusterId: 'source', version: '3.5.16', dbSizeBytes: 1 };
@@ -37,6 +39,7 @@ export function serveForeignMembers(members: readonly ForeignMember[]): void {
       },
       read: member.keys.client.read,
       async *listLeases() {
+        if (!member.canListLeases) throw new EtcdError('unreachable', endpoint, 'unknown method');
         const { keys } = await member.keys.page(prefixRange(new Uint8Array()));
         yield* keys
           .filter(({ lease }) => lease !== '0')
