@@ -48,7 +48,9 @@ test('recover keeps every acknowledged write in the WAL of a survivor that is st
   expect(stderr).not.toContain('discarded');
 });
 
-test('recover exits with code 3 if it omits v2 keys, which stay in the quarantine', { tags: 'extended' }, async () => {
+test('recover exits with code 3 if it omits v2 keys, which stay in the quarantine', {
+  tags: 'extended',
+}, async () => {
   const world = await HealingWorld.start({
     version: '3.4.23',
     arrange: (cluster) =>

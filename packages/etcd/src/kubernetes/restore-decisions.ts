@@ -193,7 +193,11 @@ function withoutOrphans(
     if (!isRestored(decision) || missing.length === 0) return decision;
     const detail = missing.map(({ kind, name }) => `${kind.toLowerCase()}/${name}`).join(', ');
     if (missing.length === owners.length && !missing.some(mayBeOpaque))
-      return { ...decision, ...skip('its owner is missing or has a new UID', detail), isBlocked: decision.object.relation === 'root' };
+      return {
+        ...decision,
+        ...skip('its owner is missing or has a new UID', detail),
+        isBlocked: decision.object.relation === 'root',
+      };
     return { ...decision, reason: 'an owner is missing or unreadable', detail, hasUncertainOwner: true };
   });
   return next.some(({ action }, at) => action !== decisions[at]!.action) ? withoutOrphans(next, live) : next;
