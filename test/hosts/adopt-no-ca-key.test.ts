@@ -46,7 +46,7 @@ function adoptWithoutCaKey(lab: Lab): void {
 
   test('without the original CA key, the adopted server certificates survive renewal, bootstrap, member replacement and refused changes', async () => {
     expectKept();
-    const renewal = JSON.parse((await adoption.expect(0, 'certs', 'renew', '-o', 'json')).stdout);
+    const renewal = JSON.parse((await adoption.expect(3, 'certs', 'renew', '-o', 'json')).stdout);
     expect(renewal.kept).toHaveLength(3);
     await adoption.expect(0, 'bootstrap', '--yes');
     await adoption.expect(0, 'member', 'replace', adoption.nodeOf(third), '--yes');

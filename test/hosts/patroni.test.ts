@@ -154,7 +154,7 @@ function defineTests(lab: Lab): void {
     await etcdctl(['role', 'add', 'patroni']);
     await etcdctl(['role', 'grant-permission', 'patroni', 'readwrite', '--prefix=true', '/service/']);
     await etcdctl(['user', 'grant-role', 'patroni', 'patroni']);
-    const enabled = await lab.coordinator(['auth', 'enable', '--yes']);
+    const enabled = await lab.coordinator(['auth', 'enable', '--yes', '--disconnect-clients']);
     expect(enabled, enabled.stderr).toMatchObject({ code: 0 });
     await expectWritable();
   });

@@ -8,11 +8,8 @@ import type { Problem } from '@etcd-agent/protocol';
 import { beforeAll, expect, test } from 'vitest';
 import {
   describeOutcome,
-  etcdctlTimeouts,
   expectExit,
   rotatingEtcdVersion,
-  sleep,
-  startProgram,
   type TestNode,
   waitFor,
 } from '../support/index.js';
@@ -25,6 +22,7 @@ import {
 import { etcdCredentials, etcdctl } from '../worlds/loopback/etcd-access.js';
 import { wipeDataDir } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
+import { openWatch } from '../worlds/loopback/open-watch.js';
 
 let world: HealingWorld;
 
@@ -117,30 +115,23 @@ test('a client certificate, with a generated key or from a CSR, is accepted unti
   expect(readFileSync(app.ETCDCTL_KEY, 'utf8')).not.toBe(previousKey);
 });
 
-test('a connected client keeps its watch after revocation, until its member restarts', async () => {
+test('the pending restart closes the watch of a client that was revoked while an agent was down', async () => {
   const { cluster, nodes } = world;
-  const env = {
-    ...(await client('watcher')),
-    ...etcdctlTimeouts,
-    ETCDCTL_API: '3',
-    ETCDCTL_ENDPOINTS: nodes[0]!.clientURL,
-  };
-  const watch = startProgram(cluster.binaries.etcdctl, ['watch', 'watched'], { env });
-  const put = (value: string) => etcdctl(cluster, nodes[0]!, ['put', 'watched', value]);
-  const watchReports = (value: string) => async () => {
-    await put(value);
-    return watch.stdout().includes(value);
-  };
-  await waitFor('the watch to report a change', watchReports('before'), 60_000, 100);
-  const revoked = await cluster.must(['certs', 'revoke', 'watcher', '--yes']);
-  expect(revoked.stderr).toContain('established connections stay open');
-  await waitFor('the watch to report another change', watchReports('meanwhile'), 60_000, 100);
-  await cluster.must(['restart', nodes[0]!.name, '--yes']);
-  await put('afterwards');
-  await sleep(1_000);
-  expect(watch.stdout()).not.toContain('afterwards');
-  watch.kill('SIGKILL');
-  await watch.ended;
+  const { ETCDCTL_CERT, ETCDCTL_KEY } = await client('watcher');
+  const [cert, key] = [ETCDCTL_CERT, ETCDCTL_KEY].map((file) => readFileSync(file, 'utf8'));
+  const watch = await openWatch(cluster, { cert: cert!, key: key! });
+  await nodes[2]!.terminateAgent();
+  const revoke = () => cluster.coordinator(['certs', 'revoke', 'watcher', '--yes']);
+  expectExit(await revoke(), 3, 'restart --pending');
+  await watch.expectServed();
+  await nodes[2]!.startAgent();
+  await cluster.must(['certs', 'renew', '--due']);
+  expect((await cluster.coordinator(['status'])).stdout).toContain('connections from before a revocation');
+  await cluster.must(['restart', '--pending', '--yes']);
+  await watch.expectClosed();
+  const pids = cluster.etcdPids();
+  expectExit(await revoke(), 0);
+  expect(cluster.etcdPids()).toEqual(pids);
 });
 
 test('a corrupt CRL is repaired, and the members accept clients again', async () => {
@@ -195,8 +186,9 @@ test('renewing a client certificate keeps its key and original options', async (
   expect(serial).not.toBe(before.serial);
   expect([subject.CN, publicKeySha256]).toEqual(['', before.publicKeySha256]);
   expect(notAfter.getTime() - notBefore.getTime()).toBe(2_400 * 3_600_000);
-  const months = await cluster.must(['certs', 'client', 'db', '--expiry', '12m']);
-  expect(months.stderr).toContain('--expiry is 12 minutes; for 12 months, use 365d');
+  const months = await cluster.coordinator(['certs', 'client', 'db', '--expiry', '12m']);
+  expectExit(months, 2, '--expiry is 12 minutes; for 12 months, use 365d', '--expiry 720s');
+  await cluster.must(['certs', 'client', 'db', '--expiry', '720s']);
   await cluster.must(['certs', 'client', 'db', '--expiry', '365d']);
 });
 

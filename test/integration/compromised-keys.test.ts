@@ -34,18 +34,16 @@ beforeAll(async () => {
 const run = (...args: string[]) => cluster.coordinator([...args, '--yes'], { timeoutMs: 300_000 });
 const operatorKey = () => keyFiles('client', join(cluster.stateDir, 'admin'), 'etcd-client');
 
-test('certs revoke and one rolling restart withdraw the keys of a node, the operator and an application', async () => {
+test('certs revoke withdraws the keys of a node, the operator and an application', async () => {
   const node = cluster.node('etcd1');
   await issueClientCertificate(cluster, 'app');
   const keys = [...nodeKeys(node), operatorKey(), keyFiles('client', join(cluster.dir, 'app'), 'client')];
   await expectWithdrawn(cluster, keys, async () => {
     // The copies then have earlier certificates than their owners.
     await cluster.must(['certs', 'renew']);
-    const pids = cluster.etcdPids();
     for (const which of ['node/etcd1', '--operator', 'app'])
       expectExit(await run('certs', 'revoke', which), 0);
     await issueClientCertificate(cluster, 'app');
-    expect(cluster.etcdPids()).toEqual(pids);
 
     // etcd's JSON gateway presents the server certificate to its own member.
     const options = { ...(await etcdCredentials(cluster)), method: 'POST', agent: false };
@@ -54,7 +52,6 @@ test('certs revoke and one rolling restart withdraw the keys of a node, the oper
       'response',
     );
     expect((response as IncomingMessage).resume().statusCode).toBe(200);
-    expectExit(await run('restart'), 0);
   });
   await cluster.must(['status']);
 });
@@ -159,7 +156,6 @@ test.runIf(needs('release 289817c6'))(
         await restartAgent(current);
       }
       expectExit(await run('certs', 'revoke', 'node/etcd0'), 0);
-      expectExit(await run('restart'), 0);
     });
     await cluster.must(['status']);
   },

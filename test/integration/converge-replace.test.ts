@@ -171,7 +171,7 @@ test('a removed member is replaced at a new address, after the others have resta
 test('a new host takes the name of a node that was removed from the topology', async () => {
   const text = readFileSync(cluster.topologyFile, 'utf8');
   cluster.writeTopology(text.replace(/^.*name: etcd2.*\n/m, ''));
-  expectExit(await converge('--remove', 'etcd2', '--yes'), 0);
+  expectExit(await converge('--remove', 'etcd2', '--yes'), 3, 'restart --pending');
   await reinstall(lost);
   cluster.writeTopology(text);
   expect(await stagesOf(...confirmed)).toEqual(['add-nodes', 'replace', 'install', 'bootstrap']);

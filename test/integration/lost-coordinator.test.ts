@@ -208,11 +208,10 @@ test('revoking an adopted node withdraws the keys that the coordinator certified
   const kept = await server!.read();
   await expectWithdrawn(cluster, others, async () => {
     expectExit(
-      await cluster.coordinator(['certs', 'revoke', 'node/etcd0', '--yes']),
+      await cluster.coordinator(['certs', 'revoke', 'node/etcd0', '--yes'], { timeoutMs: 180_000 }),
       3,
       'before its adoption',
     );
-    await cluster.must(['restart', '--yes'], { timeoutMs: 180_000 });
   });
   expect(await server!.read()).toEqual(kept);
 });

@@ -19,6 +19,7 @@ import {
   listQuarantinedDirs,
   readPastRepairs,
 } from '../worlds/loopback/agent-record.js';
+import { acceptsTls } from '../worlds/loopback/client-access.js';
 import { powerOff } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { BackgroundWriter, type WriteResults } from '../worlds/loopback/writer.js';
@@ -86,9 +87,13 @@ test('a replaced member rejoins with a new ID, and its previous data is quaranti
 
 test('a running member removed with member remove keeps its data and does not rejoin until member replace is run', async () => {
   const oldId = await world.memberId(third!);
+  const previous = agentCredentials(third!);
+  const pids = [first!.etcdPids(), second!.etcdPids()];
   const written = await whileWriting('removed/', async () => {
     let mark = latestEventSequence(third!);
     expect(await removal(third!)).toMatchObject({ outcome: 'removed', memberId: oldId, missed: [] });
+    expect(await accepting(previous)).toEqual([false, false]);
+    expect([first!.etcdPids(), second!.etcdPids()]).toEqual(pids);
     await world.waitUntilHealthy(60_000, [first!, second!]);
     await waitForRemovalEvent(third!, oldId, mark);
     // A restarted agent learns of the removal from its stored spec.
@@ -115,6 +120,8 @@ test('a running member removed with member remove keeps its data and does not re
   const newId = await world.memberId(third!);
   expect(newId).not.toBe(oldId);
   expect(JSON.stringify(await runJson(['member', 'list'], 0))).toContain(newId);
+  expect(agentCredentials(third!).key).not.toBe(previous.key);
+  expect(await accepting(previous, world.nodes)).toEqual([false, false, false]);
 });
 
 test('a reinstalled host replaces its still-listed member and gets a new ID', {
@@ -129,18 +136,24 @@ test('a reinstalled host replaces its still-listed member and gets a new ID', {
   expect(repairs).toMatchObject([{ rule: 'rejoinReplaced', oldMemberId: oldId, newMemberId }]);
 });
 
-test('a member removed while its host was down stays out when the host returns', {
+test('a member removed while its host was down loses its access, and stays out until member replace is run', {
   tags: 'extended',
 }, async () => {
   const oldId = await world.memberId(third!);
   await powerOff(third!);
   const removed = await removal(third!);
   expect(removed).toMatchObject({ outcome: 'removed', missed: [{ node: third!.name }] });
+  expect(await accepting(agentCredentials(third!))).toEqual([false, false]);
   expect(await runJson(['apply', '-f', world.cluster.topologyFile], 0)).toMatchObject({ missed: [] });
   const mark = latestEventSequence(third!);
   await third!.startAgent();
   await waitForRemovalEvent(third!, oldId, mark);
   await expectStaysRemoved(third!);
+  // A renewal does not give the access back.
+  await world.cluster.must(['certs', 'renew']);
+  expect(await accepting(agentCredentials(third!))).toEqual([false, false]);
+  await runJson(['member', 'replace', third!.name, '--yes', '--timeout', '60s'], 0);
+  await world.waitUntilHealthy(60_000);
 });
 
 test('apply refuses a compaction mode without a retention before any agent sees it', async () => {
@@ -162,6 +175,23 @@ async function runJson(args: readonly string[], code: number): Promise<Document>
     `coordinator ${args.join(' ')} ${describeOutcome(outcome)}\n${world.recentEvents()}`,
   ).toBe(code);
   return JSON.parse(outcome.stdout) as Document;
+}
+
+/** The agent's etcd client certificate has the common name root. */
+function agentCredentials(node: TestNode) {
+  const read = (...path: string[]) => node.read('agent', join(...path))!;
+  return { cert: read('certificates', 'etcd-client.pem'), key: read('keys', 'etcd-client-key.pem') };
+}
+
+function accepting(
+  credentials: { cert: string; key: string },
+  nodes: readonly TestNode[] = [first!, second!],
+): Promise<boolean[]> {
+  return Promise.all(
+    nodes.map((node) =>
+      acceptsTls(node.clientURL, { ...credentials, ca: node.read('etc', 'etcd-root-ca.pem')! }),
+    ),
+  );
 }
 
 function removal(node: TestNode): Promise<Document> {

@@ -116,7 +116,7 @@ test('an intermediate CA issues the certificates, and clients that trust the roo
   expect(await isAccepted(target, app)).toBe(true);
   expect(target.etcdPids()).toEqual(pids);
   expect((await target.must(['certs', 'renew', '--due'])).stdout).toContain('no certificate was renewed');
-  expectExit(await target.coordinator(['certs', 'revoke', 'app', '--yes']), 0);
+  expectExit(await target.coordinator(['certs', 'revoke', 'app', '--yes']), 3, 'restart --pending');
   expect(await isAccepted(target, app)).toBe(false);
   expectExit(await target.coordinator(['status']), 0);
   // The separate peer CA can be rotated, but the company's CA cannot.
@@ -201,8 +201,8 @@ test('bootstrap writes CSRs to a directory and resumes after they are manually s
     const revoke = ['certs', 'revoke', 'node/etcd0', '--yes'];
     expectExit(await target.coordinator(revoke), 6, '2 certificate requests');
     await signAll();
-    await target.must(revoke);
-    await target.must(['restart', '--yes']);
+    expectExit(await target.coordinator(revoke), 3, 'restart --pending');
+    await target.must(['restart', '--pending', '--yes']);
   });
 });
 
@@ -223,7 +223,7 @@ test('a running cluster rotates to a company CA and back, and its clients keep w
   ).toHaveLength(2);
   expect(await probeReadAccess(target, app)).toEqual(['ok']);
   expect(await isAccepted(target, await issueClientCertificate(target, 'app'))).toBe(true);
-  expectExit(await target.coordinator(['certs', 'rotate-ca', '--finish', '--yes']), 0);
+  expectExit(await target.coordinator(['certs', 'rotate-ca', '--finish', '--yes']), 3, 'restart --pending');
   expectExit(await target.coordinator(['restart', '--pending', '--yes'], { timeoutMs: 120_000 }), 0);
   expect(await isAccepted(target, app)).toBe(true);
   expectExit(await target.coordinator(['status']), 0);
@@ -320,7 +320,7 @@ test('server certificates without localhost and the node name work for etcdctl a
   expectExit(await put(), 0);
   expect((await cluster.etcdctl(['get', 'k'])).stdout).toContain('from curl');
 
-  await cluster.must(['certs', 'revoke', 'app', '--yes']);
+  expectExit(await cluster.coordinator(['certs', 'revoke', 'app', '--yes']), 3, 'restart --pending');
   expect((await put()).code).not.toBe(0);
   await cluster.must(['snapshot', 'save', file('backup.db')]);
   await cluster.must(['status']);

@@ -2,6 +2,7 @@
 
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readCertificate } from '@etcd-agent/pki';
 import { beforeAll, expect, test } from 'vitest';
 import {
   clusterForTest,
@@ -17,6 +18,7 @@ import { releasedPrograms } from '../support/releases.js';
 import { needs } from '../tools/needs.js';
 import { acceptsTls } from '../worlds/loopback/client-access.js';
 import { powerOff } from '../worlds/loopback/faults.js';
+import { openWatch } from '../worlds/loopback/open-watch.js';
 import { expectRetired, movedDataDirs } from '../worlds/loopback/retirement.js';
 
 let cluster: TestCluster;
@@ -81,10 +83,17 @@ test('commands run from an outdated copy of the state directory do not undo a ce
     await application(cluster, 'app'),
     await application(cluster, 'other'),
   ];
-  await cluster.must(['certs', 'revoke', 'first', '--yes']);
+  // A revocation after a renewal restarts nothing.
+  const { serial } = readCertificate(all[0]!.cert);
+  await application(cluster, 'first');
+  const pids = cluster.etcdPids();
+  await cluster.must(['certs', 'revoke', serial, '--yes']);
+  expect(cluster.etcdPids()).toEqual(pids);
   await cluster.must(['state', 'export', ...encryptedExportArgs('export')]);
   for (const copy of ['copy', 'older']) cpSync(cluster.stateDir, path(copy), { recursive: true });
+  const watch = await openWatch(cluster, all[1]!);
   await cluster.must(['certs', 'revoke', 'app', '--yes']);
+  await watch.expectClosed();
 
   const imported = { stateDir: path('imported') };
   await cluster.must(['state', 'import', ...encryptedExportArgs('export')], imported);
@@ -117,7 +126,11 @@ test('a removed node loses access with every certificate it had, and can join ag
   await cluster.must(['certs', 'renew']);
   previous.push(...ofNode(node));
   expect(await accepting(previous)).toEqual([3, 3, 3, 3, 3, 3]);
-  await cluster.must([...removal(cluster, node), '--yes']);
+  const watch = await openWatch(cluster, previous[2]!);
+  // Two members cannot restart without downtime.
+  const removed = await cluster.coordinator([...removal(cluster, node), '--yes']);
+  expectExit(removed, 3, 'open connections keep their access');
+  await watch.expectServed();
   expect(await accepting(previous, { nodes: cluster.nodes.slice(0, 2) })).toEqual([0, 0, 0, 0, 0, 0]);
   await expectRetired(node, 'the coordinator');
 
@@ -127,6 +140,8 @@ test('a removed node loses access with every certificate it had, and can join ag
   expect(await accepting([...previous, ...ofNode(node)])).toEqual([0, 0, 0, 0, 0, 0, 3, 3, 3]);
   expect(ofNode(node).filter(({ key }) => previous.some((each) => each.key === key))).toEqual([]);
   expect(movedDataDirs(node)).toHaveLength(1);
+  // With three members again, bootstrap has performed the pending restart.
+  await watch.expectClosed();
 });
 
 test("apply reverses a wrong retirement without moving the member's data", async () => {
@@ -144,7 +159,9 @@ test("apply reverses a wrong retirement without moving the member's data", async
   expect(movedDataDirs(node)).toEqual([]);
 });
 
-test("certs revoke --operator replaces the operator's key, even if run from a copy of the state whose key is already revoked", async () => {
+test("certs revoke --operator replaces the operator's key, even if run from a copy of the state whose key is already revoked", {
+  tags: 'extended',
+}, async () => {
   const operator = (state = cluster.stateDir) => credentials(join(state, 'admin'), 'etcd-client');
   const previous = [operator(path('copy')), operator()];
   const before = fingerprintDirectory(cluster.stateDir);
@@ -194,7 +211,7 @@ test.runIf(needs('release 9bfa68d'))(
     // Such an agent does not report its own client certificate.
     rmSync(join(older.stateDir, 'ca', 'ledger.json'));
     const node = older.node('etcd2');
-    expectExit(await older.coordinator([...removal(older, node), '--yes']), 0, 'keeps access to etcd');
+    expectExit(await older.coordinator([...removal(older, node), '--yes']), 3, 'keeps access to etcd');
     expect(await accepting([app, ...ofNode(node)], { nodes: older.nodes.slice(0, 2) })).toEqual([0, 0, 0, 2]);
   },
 );

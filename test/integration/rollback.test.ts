@@ -205,9 +205,12 @@ describe('three members', () => {
     expect(stderr).toContain('nothing was changed');
     expect(await world.list()).toHaveLength(3);
     await world.makeLeader(third);
-    await world.round(async () => void (await apply(0, without(original, second, third), ...remove)), {
-      of: [first],
-    });
+    await world.round(
+      async () => void (await apply(0, without(original, second, third), ...remove, '--no-restart')),
+      {
+        of: [first],
+      },
+    );
     original = without(original, second, third);
     await world.cluster.must(['status']);
   });

@@ -14,6 +14,7 @@ import {
 } from '../worlds/loopback/client-access.js';
 import { type EtcdCredentials, etcdCredentials } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
+import { openWatch } from '../worlds/loopback/open-watch.js';
 import { BackgroundWriter } from '../worlds/loopback/writer.js';
 
 let world: HealingWorld;
@@ -76,9 +77,22 @@ test('after --finish, members reject a client that still has a certificate from 
   const other = await issueClientCertificate(cluster, 'other');
   const rerun = await rotate('--stolen');
   expect(rerun.code, describeOutcome(rerun)).toBe(6);
-  const finished = await rotate('--finish');
-  expectExit(finished, 0);
-  await cluster.must(['restart', '--pending', '--yes']);
+  expectExit(await rotate('--finish'), 6, 'certs client app');
+  const read = (file: string) => readFileSync(file, 'utf8');
+  const watch = await openWatch(cluster, { cert: read(app.ETCDCTL_CERT), key: read(app.ETCDCTL_KEY) });
+  const killed = cluster.startCoordinator([
+    'certs',
+    'rotate-ca',
+    '--finish',
+    '--yes',
+    '--disconnect-clients',
+  ]);
+  killed.onLine((line) => {
+    if (/^Restart etcd\d: done/.test(line)) killed.kill('SIGKILL');
+  });
+  expect((await killed.ended).signal).toBe('SIGKILL');
+  expectExit(await rotate('--finish'), 0);
+  await watch.expectClosed();
   // With the current CA file, only the members can reject the connection.
   expect(await probeReadAccess(cluster, { ...app, ETCDCTL_CACERT: other.ETCDCTL_CACERT })).toEqual([
     'rejected',
@@ -131,6 +145,6 @@ test('rotate-ca --stolen resumes after being killed, and members stop trusting t
     'rejected',
     'rejected',
   ]);
-  expectExit(await cluster.coordinator(['restart', '--pending', '--yes']), 0);
+  expect((await cluster.must(['restart', '--pending'])).stdout).toContain('no member has a pending restart');
   expectExit(await cluster.coordinator(['status']), 0);
 });

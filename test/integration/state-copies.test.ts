@@ -241,7 +241,7 @@ test('a coordinator that is lost during a CA rotation has left the new CAs with 
 
 test('a retired node deletes its copy', async () => {
   cluster.writeTopology(cluster.topologyText().replace(/^.*name: etcd2.*\n/m, ''));
-  await cluster.must(['apply', '-f', cluster.topologyFile, '--remove', 'etcd2', '--yes']);
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--remove', 'etcd2', '--yes', '--no-restart']);
   expect(existsSync(copyOn('etcd2'))).toBe(false);
   expectExit(await run('backup', 'verify', ...withKey('second')), 0);
 });

@@ -111,7 +111,8 @@ test('a host that was away for a CA rotation, or only for its --finish step, is 
   await cluster.must(['certs', 'rotate-ca', '--yes']);
   await cluster.must(['member', 'remove', missedFinish.name, '--yes']);
   await missedFinish.terminateAgent();
-  expectExit(await runSuggestedCommand(await cluster.must(['status']), '--yes'), 0);
+  expectExit(await runSuggestedCommand(await cluster.must(['status']), '--yes'), 3, 'restart --pending');
+  await cluster.must(['restart', '--pending', '--yes']);
 
   const stateDir = join(cluster.dir, 'imported');
   for (const command of [['state', 'import', ...encryptedExportArgs], ['status']]) {

@@ -127,13 +127,17 @@ export function newTestCa(CN: string, now = new Date()): Promise<Authority> {
 }
 
 /** Issues and records an application's client certificate. */
-export async function addApplication({ state, topology }: Cluster, name: string): Promise<string> {
+export async function addApplication(
+  { state, topology }: Cluster,
+  name: string,
+  request?: string,
+): Promise<string> {
   const now = new Date();
   const authority = await readAuthority(state, 'etcd', now);
   const certificate = await issueClientCertificate(
     authority,
     topology.pkiSettings,
-    { name, hasCN: true, request: await newCsr() },
+    { name, hasCN: true, request: request ?? (await newCsr()) },
     now,
   );
   await saveIssuedCertificates(state, [

@@ -129,7 +129,6 @@ function defineThreeNodeTests(): void {
     await replay.run('certificates', 'certs rotate-ca', { section, more: yes });
     await replay.run('certificates', 'certs client patroni', { section });
     await replay.run('certificates', 'certs rotate-ca --finish', { more: yes });
-    await replay.run('certificates', 'restart --pending', { section, more: yes });
     await replay.waitUntilHealthy();
     await replay.run('certificates', 'certs list', { section, varies: [daysLeft] });
   });

@@ -126,7 +126,8 @@ export class SimOperator {
   }
 
   remove(node: string): Promise<void> {
-    return this.#change(() => this.#apply([node]));
+    // The two remaining members would not restart unasked, so the command would exit with code 3.
+    return this.#change(() => this.#apply([node], true));
   }
 
   upgrade(version: string): Promise<void> {
@@ -139,12 +140,12 @@ export class SimOperator {
     });
   }
 
-  #apply(remove: readonly string[] = []): Promise<void> {
+  #apply(remove: readonly string[] = [], noRestart = false): Promise<void> {
     const { applyHandler } = this.cluster.commands;
     for (const node of remove) this.addresses.delete(node);
     this.#writeTopology(topologyFile);
     // The remaining flags belong to `--converge`.
-    const flags = { ...applyFlags, remove } as unknown as Parameters<typeof applyHandler>[1];
+    const flags = { ...applyFlags, remove, noRestart } as unknown as Parameters<typeof applyHandler>[1];
     return this.#complete('apply', (context) => applyHandler(context, flags));
   }
 

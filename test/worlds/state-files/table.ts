@@ -58,6 +58,7 @@ export const coordinatorFiles = {
     'backup-receipt.json',
     'converge-file',
     'local-receipt.json',
+    'revocation-restarts.json',
   ],
 };
 

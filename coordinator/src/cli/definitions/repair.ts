@@ -71,7 +71,7 @@ export const repairCommands = {
     examples: ['member list', 'member list -o json'],
   }),
   'member remove': defineSubcommand({
-    summary: 'remove a member whose host is permanently gone',
+    summary: 'remove a member whose host is permanently gone, and revoke its certificates',
     options: {
       node: positionalArgument('<node>'),
       dryRun: dryRunFlag('print the safety checks without making changes'),
@@ -85,6 +85,7 @@ export const repairCommands = {
     isRecovery: true,
     options: {
       node: positionalArgument('<node>'),
+      disconnectClients: disconnectClientsFlag,
       dryRun: dryRunFlag('print the safety checks and steps without making changes'),
       yes: yesFlag,
       // Copying a large database to the new member can take several minutes.

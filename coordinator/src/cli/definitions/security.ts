@@ -2,7 +2,7 @@
 import { clientPrograms } from '../../operations/security/clients/plan/settings.js';
 import { defineParentCommand, defineSubcommand } from './define.js';
 import { choiceArguments, flagOption, positionalArgument, stringOption } from './parameters.js';
-import { dryRunFlag, yesFlag } from './shared-options.js';
+import { disconnectClientsFlag, dryRunFlag, yesFlag } from './shared-options.js';
 
 const printSteps = dryRunFlag('print the steps without making changes');
 const testCertificates = dryRunFlag('test the new certificates and print the steps without making changes');
@@ -51,7 +51,7 @@ export const securityCommands = {
     examples: ['certs list', 'certs list -o json'],
   }),
   'certs revoke': defineSubcommand({
-    summary: 'revoke the certificates of an application, a node or the operator',
+    summary: 'revoke the certificates of an application, a node or the operator, with a rolling restart',
     options: {
       which: positionalArgument('[name|serial]'),
       operator: flagOption('--operator', "replace the operator's key and revoke its previous certificates"),
@@ -68,10 +68,15 @@ export const securityCommands = {
         '--stolen',
         "after a compromise: drop the previous CAs at once, and replace the nodes' keys",
       ),
-      finish: flagOption('--finish', 'drop the previous CAs, once no application needs them', {
-        conflicts: ['stolen'],
-      }),
+      finish: flagOption(
+        '--finish',
+        'drop the previous CAs with a rolling restart, once no application needs them',
+        {
+          conflicts: ['stolen'],
+        },
+      ),
       abort: flagOption('--abort', 'roll back to the previous CAs', { conflicts: ['stolen', 'finish'] }),
+      disconnectClients: disconnectClientsFlag,
       dryRun: testCertificates,
       yes: yesFlag,
     },
@@ -85,7 +90,7 @@ export const securityCommands = {
   }),
   'auth enable': defineSubcommand({
     summary: 'enable authentication, unless a known application would lose access',
-    options: { dryRun: printSteps, yes: yesFlag },
+    options: { disconnectClients: disconnectClientsFlag, dryRun: printSteps, yes: yesFlag },
     examples: ['auth enable --dry-run', 'auth enable --yes'],
   }),
   'auth disable': defineSubcommand({

@@ -73,6 +73,11 @@ export async function revokeRemovedNodeCertificates(state: StateDir): Promise<Le
   );
 }
 
+/** Call this only once the node has left etcd's member list, because it also revokes the peer certificate. */
+export async function revokeNodeCertificates(state: StateDir, name: string): Promise<void> {
+  await revokeLedgerEntries(state, ({ node }) => node === name);
+}
+
 /** Revokes the certificates that each node had before its host was reinstalled. */
 export async function revokePreviousHostCertificates(
   state: StateDir,

@@ -27,6 +27,7 @@ import { desiredNodes, readLostClusterRecord } from '../record/bootstrapped-reco
 import { type Cluster, readClusterRecord } from '../record/open-cluster.js';
 import type { UnfinishedOperation } from '../record/unfinished-restore.js';
 import { describeUnfinishedOperation } from '../record/unfinished-restore.js';
+import { nodesWithRevokedConnections } from '../revocation/open-connections.js';
 import type { MissedChange } from '../specs/missed-changes.js';
 import { findMissedChanges } from '../specs/publish-specs.js';
 import { checkStateDir } from '../state-check/check-state.js';
@@ -78,6 +79,8 @@ export interface ClusterStatusInputs {
   /** The certificates in the coordinator's state directory. */
   readonly certificates: readonly CertificateRow[];
   readonly operatorRevoked: boolean;
+  /** The nodes whose members await the restart that completes a revocation. */
+  readonly revokedConnections?: readonly string[];
   readonly knownCas: readonly HashedCertificate[];
 }
 
@@ -164,6 +167,7 @@ export async function gatherClusterFacts(
     operation: await describeUnfinishedOperation(cluster.state, record),
     knownCas,
     operatorRevoked,
+    revokedConnections: await nodesWithRevokedConnections(cluster.state),
   };
   return { ...facts, stale: undefined, ...(await staleFacts(cluster, agents.newerSpec, record)) };
 }

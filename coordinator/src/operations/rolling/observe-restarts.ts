@@ -9,6 +9,7 @@ import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { observeMembers } from '../../cluster/members/observe-members.js';
 import type { ClusterState } from '../../cluster/members/plan/member-states.js';
 import type { MaintenanceContext } from '../../cluster/record/open-maintenance.js';
+import { nodesWithRevokedConnections } from '../../cluster/revocation/open-connections.js';
 import type { AgentRestartFacts, RestartFacts } from './plan/check-restarts.js';
 import { isObservationConsistent } from './plan/check-restarts.js';
 
@@ -45,7 +46,13 @@ async function observeOnce(
     // An agent whose level is unknown counts as unreachable, so that it passes no check of its capabilities.
     queryAgents(connections, (link) => Promise.all([agentFacts(link, observing), agentFeatureLevel(link)])),
   ]);
-  const agents = new Map(responded.map(({ nodeAddress, value: [facts] }) => [nodeAddress.name, facts]));
+  const revoked = await nodesWithRevokedConnections(maintenance.cluster.state);
+  const agents = new Map(
+    responded.map(({ nodeAddress: { name }, value: [facts] }) => [
+      name,
+      { ...facts, hasRevokedConnections: revoked.includes(name) },
+    ]),
+  );
   const levels = new Map(responded.map(({ nodeAddress, value: [, level] }) => [nodeAddress.name, level]));
   return { state, levels, unreachable, agents };
 }

@@ -23,6 +23,7 @@ import type { ClusterState, MemberState } from '../../cluster/members/plan/membe
 import { findMemberEntry } from '../../cluster/members/plan/member-states.js';
 import type { MaintenanceContext } from '../../cluster/record/open-maintenance.js';
 import { openMaintenanceContext } from '../../cluster/record/open-maintenance.js';
+import { recordClosedConnections } from '../../cluster/revocation/open-connections.js';
 import { syncRevocations } from '../../cluster/revocation/revocation.js';
 import { isMinorVersionChange } from '../../cluster/specs/plan/pending-restart.js';
 import type { AuditedOperation } from '../../store/audit/operation.js';
@@ -182,9 +183,13 @@ class Rollout {
       if (topology !== undefined) await beginMemberUpdate(before, members, topology, connections);
       await this.reload();
       await this.updateEntries(members, state);
-      await this.updateRevocations(members.map(({ node }) => node));
+      const withLists = await this.updateRevocations(members.map(({ node }) => node));
       isRequested = true;
       const [after] = await Promise.all(members.map((member) => this.restartOrPostpone(member)));
+      await recordClosedConnections(
+        this.stored.cluster.state,
+        withLists.filter((node) => !this.postponed.has(node)),
+      );
       // Retry the peer URL update, in case the cluster had no quorum before the restart.
       await this.updateEntries(members, after!);
       if (topology !== undefined)
@@ -263,16 +268,18 @@ class Rollout {
 
   /**
    * Updates the certificate revocation lists on the nodes. If an update fails, prints a warning and lets the member
-   * restart with its old lists.
+   * restart with its old lists. Returns the nodes that have the current lists.
    */
-  private async updateRevocations(nodes: readonly string[]): Promise<void> {
+  private async updateRevocations(nodes: readonly string[]): Promise<string[]> {
     const links = this.options.connections.links.filter(({ nodeAddress }) =>
       nodes.includes(nodeAddress.name),
     );
-    for (const { nodeAddress, failure } of await syncRevocations(this.stored.cluster.state, links, nodes))
+    const missed = await syncRevocations(this.stored.cluster.state, links, nodes);
+    for (const { nodeAddress, failure } of missed)
       this.context.terminal.show(
         `warning: the revocation lists on ${nodeAddress.name} were not updated: ${failure.parts.what}`,
       );
+    return nodes.filter((node) => !missed.some(({ nodeAddress }) => nodeAddress.name === node));
   }
 
   private async updateEntries(members: readonly MemberState[], state: ClusterState): Promise<void> {

@@ -4,6 +4,7 @@
  */
 import * as z from 'zod';
 import type { StateDir } from '../state/state-dir.js';
+import type { Topology } from '../topology/read.js';
 
 const file = ['ca', 'adopted.json'] as const;
 
@@ -38,6 +39,24 @@ export type AdoptedPki = z.infer<typeof adoptedSchema>;
 /** Returns undefined if the cluster was not adopted. */
 export function readAdoptedPki(state: StateDir): Promise<AdoptedPki | undefined> {
   return state.json(adoptedSchema, ...file);
+}
+
+/** The certificates that a node had when it was adopted. They never enter the client revocation list. */
+export interface AdoptedCertificates {
+  readonly serials: readonly string[];
+  /** Whether etcd is known to trust their CA. A CA that was imported with its key may also be trusted. */
+  readonly areTrusted: boolean;
+}
+
+export async function readAdoptedCertificates(
+  { state, topology }: { readonly state: StateDir; readonly topology: Pick<Topology, 'pki'> },
+  node: string,
+): Promise<AdoptedCertificates> {
+  const adopted = (await readAdoptedPki(state))?.nodes.find((each) => each.node === node);
+  return {
+    serials: [adopted?.etcd, adopted?.peer].flatMap((each) => each?.serials[0] ?? []),
+    areTrusted: Object.values(topology.pki.adopted ?? {}).some(Boolean),
+  };
 }
 
 export function saveAdoptedPki(state: StateDir, adopted: AdoptedPki): Promise<void> {

@@ -17,7 +17,7 @@ const auxiliaryName =
 
 /** The entries that only a complete state directory has. */
 const laterName =
-  /^(cluster\.yaml|audit\.\d+\.\d+\.jsonl|(migration|destruction|new-endpoints)\.json|survivors|discarded|newer\.state|before-re(build|fresh)-.*)$/;
+  /^(cluster\.yaml|audit\.\d+\.\d+\.jsonl|(migration|destruction|new-endpoints|revocation-restarts)\.json|survivors|discarded|newer\.state|before-re(build|fresh)-.*)$/;
 
 export function isStateFile(name: string): boolean {
   return unfinishedName.test(name) || laterName.test(name);

@@ -78,7 +78,7 @@ function finish({ operator, model }: Draft): CertificateCommand {
   return { args: [...rotateCa, '--finish'], denies, complete: () => operator.must(restartPending) };
 }
 
-export function abortRotationCommand({ operator, model, chance }: Draft): CertificateCommand {
+export function abortRotationCommand({ operator, model }: Draft): CertificateCommand {
   const { clients } = operator;
   const previous = model.previous!;
   // Certificates from the abandoned CA are not guaranteed to work or to fail.
@@ -88,7 +88,7 @@ export function abortRotationCommand({ operator, model, chance }: Draft): Certif
     args: [...rotateCa, '--abort'],
     async complete() {
       await operator.must(operator.nameCas(model.cas));
-      if (chance.happens(0.5)) await operator.must(restartPending);
+      await operator.must(restartPending);
       await issueAll(operator);
     },
   };

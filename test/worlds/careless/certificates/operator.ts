@@ -1,7 +1,7 @@
 /** Runs certificate commands on one cluster, and checks who can connect during and after each of them. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { sleep } from '../../../support/index.js';
+import { type ProgramOutcome, sleep } from '../../../support/index.js';
 import type { DisturbedCommandResult } from '../disturbances.js';
 import { ClusterInspector } from '../inspector.js';
 import {
@@ -91,8 +91,15 @@ export class CertificateOperator {
   /** Returns false if the command is refused, which must change nothing. */
   async attempt(args: readonly string[]): Promise<boolean> {
     const { outcome, changes } = await this.run(args);
-    if (outcome.code !== 0) expectUnchanged(changes);
-    return outcome.code === 0;
+    if (!this.isCompleted(outcome)) expectUnchanged(changes);
+    return this.isCompleted(outcome);
+  }
+
+  /** Exit code 3 is expected if a restart would cost the quorum, or if certificates from an abandoned CA stay valid. */
+  isCompleted({ code, stderr }: ProgramOutcome): boolean {
+    if (code !== 3) return code === 0;
+    if (stderr.includes('open connections keep their access')) return this.inspector.members.length < 3;
+    return stderr.includes('etcd accepts that CA until they are revoked');
   }
 
   async must(args: readonly string[]): Promise<void> {

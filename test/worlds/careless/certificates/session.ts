@@ -63,7 +63,7 @@ export class CertificateSession {
       args,
       chance,
     );
-    if (outcome.code !== 0) {
+    if (!operator.isCompleted(outcome)) {
       if (effect === undefined || effect === 'read') throw new Error('the command failed without a fault');
       const endStage = name === 'rotate' ? 'overlapping' : undefined;
       const isComplete = args.includes('rotate-ca') && changes.length > 0 && operator.stage === endStage;
@@ -75,7 +75,7 @@ export class CertificateSession {
       if (aborts || !isComplete) await operator.must(confirmed(command.args));
     }
     await this.conclude(command, chance);
-    const resultKind = outcome.code === 0 ? 'done' : changes.length > 0 ? 'stopped' : 'refused';
+    const resultKind = operator.isCompleted(outcome) ? 'done' : changes.length > 0 ? 'stopped' : 'refused';
     return { version, command: name, effect, outcome: effect === 'killed' ? effect : resultKind };
   }
 
@@ -101,7 +101,7 @@ export class CertificateSession {
 
   private disturb(name: string, args: readonly string[], chance: SimChance): Promise<CheckedOutcome> {
     const { site, inspector } = this;
-    const restarts = args.includes('rotate-ca') && !args.includes('--finish') && !args.includes('--abort');
+    const restarts = args.includes('rotate-ca') || args.includes('revoke');
     site.log(`next command: ${name}`);
     return this.operator.run(args, () =>
       commandDisturbances[name]!.run({

@@ -23,6 +23,7 @@ import { rebuildSteps } from '../recovery/rebuild.js';
 import { resumeRestore } from '../recovery/restore.js';
 import { restoredClusterView } from '../recovery/restore-view.js';
 import { withRenewalTimerNote } from '../security/certs.js';
+import { withRemovedNodesRevoked } from '../security/revocation-restart.js';
 import { applyPlanView, applyPreview, applyResultView, storedTopologyView } from './apply-view.js';
 
 export async function applyHandler(
@@ -61,8 +62,14 @@ export async function applyHandler(
   // `status` prints the stored topology on both routes, so applying it selects neither.
   if (resolve(file) !== observed.cluster.state.file('cluster.yaml'))
     await forgetConvergeFile(context.stateDir);
-  if (plan.kind !== 'store')
-    return withRenewalTimerNote(context, applyResultView(plan, observed, outcome.result!, file));
+  if (plan.kind !== 'store') {
+    const view = await withRenewalTimerNote(context, applyResultView(plan, observed, outcome.result!, file));
+    const nodes = [...remove, ...plan.dropped];
+    const isConfirmed = yes || plan.removeLast.length > 0;
+    return nodes.length === 0
+      ? view
+      : withRemovedNodesRevoked(context, view, { nodes, yes: isConfirmed, disconnectClients, noRestart });
+  }
   const needsHosts =
     observed.record === undefined && (await readLostClusterRecord(observed.cluster.state)) !== undefined;
   return storedTopologyView(

@@ -31,6 +31,7 @@ import type { CliOptions } from '../../definitions/index.js';
 import { healthExitCode } from '../../output/members.js';
 import { failedStageView, stageLines, stagesDocument } from '../../output/stages.js';
 import { withCertificateRenewal, withRenewalTimerNote } from '../security/certs.js';
+import { withRemovedNodesRevoked } from '../security/revocation-restart.js';
 import { sshFlagArgs } from '../setup/install.js';
 import { pkiNotes, topologyWarnings } from './apply-view.js';
 
@@ -61,7 +62,14 @@ export async function convergeHandler(
     : [];
   const result = withUnmet(convergeView(outcome, subject, members, flags), unmet);
   if (!isConverged || flags.dryRun) return result;
-  const view = await withRenewalTimerNote(context, result);
+  const noted = await withRenewalTimerNote(context, result);
+  const removal = {
+    nodes: flags.remove,
+    yes: flags.yes || outcome.done > 0,
+    disconnectClients: flags.disconnectClients,
+  };
+  const view =
+    flags.remove.length + outcome.done === 0 ? noted : await withRemovedNodesRevoked(context, noted, removal);
   if (!(await isRenewalDue(context))) return view;
   const renewed = await withCertificateRenewal(context, view);
   return (await isRenewalDue(context))

@@ -5,10 +5,13 @@ import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { ExitCodeName } from '../../../base/failure.js';
-import type { CommandView } from '../../../base/view.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
 import { failedAgentNotes } from '../../../cluster/agents/query-agents.js';
 import type { PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
-import { removeMemberChange } from '../../../operations/change/members/remove-change.js';
+import {
+  type RemovalRevocation,
+  removeMemberChange,
+} from '../../../operations/change/members/remove-change.js';
 import type {
   MemberRemovalFacts,
   MemberRemovalOutcome,
@@ -36,7 +39,7 @@ export async function memberRemoveHandler(
           facts,
         };
   const view = memberRemovalView(removal);
-  return {
+  const shown = {
     ...view,
     document: { ...view.document!, clients },
     notes: [
@@ -45,6 +48,23 @@ export async function memberRemoveHandler(
       ...(view.notes ?? []),
     ],
   };
+  const revocation = outcome.kind === 'done' ? outcome.result.revocation : undefined;
+  return revocation === undefined ? shown : withRevocation(shown, node, revocation);
+}
+
+function withRevocation(
+  view: CommandView,
+  node: string,
+  { missed, unmet, warnings }: RemovalRevocation,
+): CommandView {
+  const retry = `to send the revocation again: ${coordinator()} certs renew --due`;
+  const notes = [
+    ...warnings,
+    ...failedAgentNotes(missed, `still accepts the certificates of ${node}`),
+    ...(missed.length === 0 ? [] : [retry]),
+    ...(view.notes ?? []),
+  ];
+  return withUnmet({ ...view, notes, exit: missed.length === 0 ? 'ok' : 'degraded' }, unmet);
 }
 
 export function memberRemovalView(outcome: MemberRemovalOutcome): CommandView {

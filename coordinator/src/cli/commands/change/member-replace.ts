@@ -4,6 +4,7 @@ import { formatSlowness, type SlownessDiagnosis } from '@etcd-agent/protocol';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { editTopologyAdvice, refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
@@ -89,7 +90,8 @@ function warnings(node: string, preview: MemberReplaceResponse, slow: SlownessDi
     ...(slow === null
       ? []
       : [`${formatSlowness(node, slow)}; replacing the member on the same host will not help`]),
-    ...(loss === undefined ? [] : [`warning: ${node}: ${loss}`]),
+    // The cluster already lacks these writes, and the agent keeps the member's data.
+    ...(loss === undefined ? [] : [warning('existing', `${node}: ${loss}`)]),
   ];
 }
 

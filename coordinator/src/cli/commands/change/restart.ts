@@ -4,7 +4,7 @@ import { nextStep } from '../../../base/advice/next-step.js';
 import { rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
-import { pendingRestartText } from '../../../cluster/specs/plan/pending-restart.js';
+import { pendingRestartText, revokedConnectionsText } from '../../../cluster/specs/plan/pending-restart.js';
 import { restartChange } from '../../../operations/change/restart/restart-change.js';
 import { sortLeaderLast } from '../../../operations/rolling/plan/next-member.js';
 import { declinedFailure, runChange } from '../../../operations/runner/run-change.js';
@@ -43,7 +43,12 @@ export async function restartHandler(
       ['NODE', 'PENDING', 'LEADER'],
       members.map(({ node, pending }, at) => [
         node,
-        pending === null ? 'unknown' : pendingRestartText(pending),
+        [
+          pending === null ? 'unknown' : pendingRestartText(pending),
+          agents.get(node)?.hasRevokedConnections ? revokedConnectionsText : '',
+        ]
+          .filter(Boolean)
+          .join(', '),
         order[at]!.isLeader === true && state.members.length > 1 ? 'yes (transfers leadership first)' : '',
       ]),
     ),

@@ -1,13 +1,13 @@
 /** `coordinator auth status|enable|disable`. */
 import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { warningText } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
-import { describeConflict } from '../../../cluster/patroni/plan/conflicts.js';
+import { stepsAfterChange } from '../../../cluster/patroni/plan/conflicts.js';
 import { declinedFailure, formatNumberedSteps, runChange } from '../../../operations/runner/run-change.js';
 import { authChange, observeAuth } from '../../../operations/security/clients/authentication.js';
 import { findLockedOutClients } from '../../../operations/security/clients/plan/access.js';
-import { type AuthPlan, authStepDescriptions } from '../../../operations/security/clients/plan/plan-auth.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
 import { lockedOutNotes } from './locked-out.js';
@@ -53,15 +53,10 @@ export function authDisableHandler(
 async function authSwitch(
   context: CommandContext,
   enabled: boolean,
-  flags: CliOptions<'auth enable' | 'auth disable'>,
+  flags: CliOptions<'auth disable'> & { readonly disconnectClients?: boolean },
 ): Promise<CommandView> {
-  const outcome = await runChange(context, authChange(context.stateDir, enabled), {
-    ...flags,
-    preview: (plan) =>
-      [formatNumberedSteps(plan.steps.map((step) => authStepDescriptions[step])), ...warningsOf(plan)].join(
-        '\n',
-      ),
-  });
+  const change = authChange(context.stateDir, enabled, flags.disconnectClients);
+  const outcome = await runChange(context, change, flags);
   const { kind, plan, observed, steps, notes } = outcome;
   if (kind === 'declined') throw declinedFailure();
   const isDone = kind === 'done';
@@ -72,20 +67,15 @@ async function authSwitch(
       enabled: isDone ? enabled : observed.access.enabled,
       outcome: kind,
       steps,
-      warnings: [...plan.warnings, ...conflicts.map(describeConflict)],
+      warnings: plan.warnings.map(warningText),
     },
     table: isDone || steps.length === 0 ? stateText(enabled) : formatNumberedSteps(steps),
     notes: [
-      ...warningsOf(plan),
       ...notes,
-      ...(isDone ? conflicts.flatMap(({ after }) => after).map(nextStep) : []),
+      ...(isDone ? stepsAfterChange(conflicts).map(nextStep) : []),
       ...(isDone && enabled ? [`if an application is rejected: ${coordinator()} auth disable`] : []),
     ],
   };
-}
-
-function warningsOf({ warnings }: AuthPlan): string[] {
-  return warnings.map((warning) => `warning: ${warning}`);
 }
 
 function stateText(enabled: boolean): string {

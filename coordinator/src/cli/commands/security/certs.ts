@@ -3,9 +3,10 @@
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { CommandView } from '../../../base/view.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
 import { failedAgentNotes } from '../../../cluster/agents/query-agents.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { findOutdatedState } from '../../../cluster/state-copies/find-newer.js';
@@ -62,7 +63,7 @@ export async function certsRenewHandler(
   const renewed = resultOfChange(outcome);
   const { certificates, missed, agentsWait } = renewed;
   const rows = certificateRows(certificates, new Date());
-  return {
+  const view: CommandView = {
     document: {
       kind: 'CertsRenew',
       renewed: rows,
@@ -74,6 +75,14 @@ export async function certsRenewHandler(
     exit: missed.length === 0 && agentsWait === undefined ? 'ok' : 'degraded',
     notes: renewalNotes(renewed),
   };
+  return withUnmet(view, describeKept(renewed));
+}
+
+function describeKept({ kept = [] }: Pick<CertificateRenewalResult, 'kept'>): string[] {
+  if (kept.length === 0) return [];
+  return [
+    `the server certificates of ${kept.join(', ')} were not renewed: ${refusalAdvice.keptWithoutKey().cause}`,
+  ];
 }
 
 /** The daily timer of a spare directory leaves the renewal to the directory that is up to date. */
@@ -104,12 +113,7 @@ function renewalNotes({
   return [
     ...failedAgentNotes(missed, 'still has its previous certificates'),
     ...(agentsWait === undefined ? [] : [`agent certificates have not been renewed yet: ${agentsWait}`]),
-    ...(kept.length === 0
-      ? []
-      : [
-          `warning: the server certificates of ${kept.join(', ')} were not renewed: ${refusalAdvice.keptWithoutKey().cause}`,
-          ...refusalAdvice.keptWithoutKey().next.split('\n').map(nextStep),
-        ]),
+    ...(kept.length === 0 ? [] : refusalAdvice.keptWithoutKey().next.split('\n').map(nextStep)),
     ...(restarts.length === 0
       ? []
       : [
@@ -139,6 +143,7 @@ export async function withCertificateRenewal(
     );
     return noted(
       `${renewed.certificates.length} certificates were renewed because they were past two thirds of their lifetime`,
+      ...describeKept(renewed).map((text) => warning('existing', text)),
       ...renewalNotes(renewed),
     );
   } catch (error) {

@@ -3,8 +3,10 @@ import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { warningText } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { goDurationText, monthsWarning } from '../../../base/durations.js';
+import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
 import { resultOfChange, runChange } from '../../../operations/runner/run-change.js';
 import { clientCertificateChange } from '../../../operations/security/clients/client-change.js';
@@ -31,14 +33,19 @@ export async function certsClientHandler(
   { cn, noCn, expiry, ...given }: CliOptions<'certs client'>,
 ): Promise<CommandView> {
   const { name } = given;
+  const months = monthsWarning(expiry);
+  if (months !== undefined)
+    throw new Failure({
+      exit: 'usage',
+      what: `--expiry ${months}`,
+      next: `if you mean minutes, use --expiry ${Number.parseInt(expiry!, 10) * 60}s`,
+    });
   // Without --cn or --no-cn, the default depends on the program.
   const request = { ...given, cn: cn || noCn ? cn : undefined, expiry: expiry && goDurationText(expiry) };
   const outcome = await runChange(context, clientCertificateChange(context, request));
   const issued = resultOfChange(outcome);
   const { cluster, endpoints, access, authority, replaced } = outcome.observed;
   const warnings = issuedCertificateWarnings(issued, authority.signer !== undefined);
-  const months = monthsWarning(expiry);
-  if (months !== undefined) warnings.push(`--expiry ${months}`);
   const locked =
     access?.enabled === true
       ? findLockedOutClients(
@@ -57,12 +64,12 @@ export async function certsClientHandler(
       ...{ kind: 'ClientCertificate', name, commonName: subject.CN || null, serial },
       ...{ notAfter: notAfter.toISOString(), files: Object.fromEntries(files), endpoints },
       settings: settings ?? null,
-      warnings,
+      warnings: warnings.map(warningText),
       lockedOut: locked,
     },
     table: settings ?? files.map(([, file]) => file).join('\n'),
     notes: [
-      ...warnings.map((warning) => `warning: ${warning}`),
+      ...warnings,
       ...lockedOutNotes(locked),
       ...certificateDeploySteps(issued),
       ...replaced

@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { Failure } from '../../../base/failure.js';
+import { scheduleRevocationRestart } from '../../../cluster/revocation/open-connections.js';
 import * as rotation from '../../../operations/security/ca-rotation/rotation-change.js';
 import * as renewal from '../../../operations/security/certificates/renew.js';
 import * as authentication from '../../../operations/security/clients/authentication.js';
@@ -13,9 +14,10 @@ import { rotateCaHandler } from './rotate-ca.js';
 
 /** Replaces each operation with one that records its request when it is executed. */
 async function setUp() {
-  const { context, state } = await runningCluster();
+  const cluster = await runningCluster();
+  const { context, state } = cluster;
   const executed: unknown[] = [];
-  const plan = { steps: [], warnings: [], stages: [], record: { former: {} } };
+  const plan = { steps: [], warnings: [], stages: [], restarts: ['n0'], record: { former: {} } };
   const change = (request: unknown, result: unknown, asks = true) =>
     ({
       action: 'test',
@@ -38,7 +40,7 @@ async function setUp() {
     authorities: [],
     behind: [],
     keptKeys: [] as string[],
-    keepsAccess: false,
+    unmet: [] as string[],
     warnings: [],
   };
   function rotationChange(_: unknown, request: unknown) {
@@ -54,7 +56,7 @@ async function setUp() {
   vi.spyOn(nodeRevocation, 'revokeNodeChange').mockImplementation((_, node) => change({ node }, result));
   vi.spyOn(rotation, 'CaRotationChange').mockImplementation(rotationChange);
   vi.spyOn(renewal, 'RenewCertificatesChange').mockImplementation(renewalChange);
-  return { context, executed, result };
+  return { cluster, context, executed, result };
 }
 
 const stolenCa = { authorities: ['peer'], stolen: true };
@@ -107,17 +109,33 @@ it('certs revoke reports success only if every node enforces the revocation', as
   expect((await revoke()).exit).toBe('degraded');
 });
 
+it.each([
+  ['certs revoke app', certsRevokeHandler, { which: 'app', operator: false }],
+  ['certs revoke node/n1', certsRevokeHandler, { which: 'node/n1', operator: false }],
+  ['certs rotate-ca --finish', rotateCaHandler, { finish: true }],
+])('%s exits with 3 until a rerun has restarted every member', async (_, handler, flags) => {
+  const { cluster, context } = await setUp();
+  const run = () => handler(context, { ...flags, yes: true } as never);
+  await scheduleRevocationRestart(cluster.state, ['n0', 'n1', 'n2']);
+  cluster.node('n2').isUp = false;
+  const { exit, notes } = await run();
+  expect([exit, String(notes?.at(-1))]).toEqual(['degraded', expect.stringContaining('restart --pending')]);
+  cluster.node('n2').isUp = true;
+  expect((await run()).exit ?? 'ok').toBe('ok');
+  expect(cluster.history.filter((each) => each.startsWith('restart'))).toHaveLength(3);
+});
+
 it("neither remedy reports success while a node's previous keys work", async () => {
   const { context, result } = await setUp();
   const exits = async () => [
     (await rotateCaHandler(context, { ...stolenCa, yes: true } as never)).exit,
     (await certsRevokeHandler(context, { which: 'node/n1', operator: false, yes: true } as never)).exit,
   ];
-  expect(await exits()).toEqual(['ok', 'ok']);
+  expect(await exits()).toEqual([undefined, 'ok']);
   result.keptKeys.push('n1');
-  result.keepsAccess = true;
+  result.unmet.push('a certificate stays valid');
   expect(await exits()).toEqual(['degraded', 'degraded']);
-  result.keepsAccess = false;
+  result.unmet = [];
   result.missed.push({
     nodeAddress: { name: 'n2' },
     failure: new Failure({ exit: 'unreachable', what: 'timeout' }),

@@ -2,12 +2,17 @@
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import type { CommandView } from '../../../base/view.js';
-import { failedAgentNotes } from '../../../cluster/agents/query-agents.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
+import { type FailedAgent, failedAgentNotes } from '../../../cluster/agents/query-agents.js';
+import {
+  closeRevokedConnections,
+  type RevocationRestart,
+} from '../../../operations/change/restart/close-connections.js';
 import { formatNumberedSteps, resultOfChange, runChange } from '../../../operations/runner/run-change.js';
 import { revokeCertificatesChange } from '../../../operations/security/revoke/revoke-change.js';
 import { revokeNodeChange } from '../../../operations/security/revoke/revoke-node-change.js';
 import type { CliOptions } from '../../definitions/index.js';
+import { withRevocationRestart } from './revocation-restart.js';
 
 const nodePrefix = 'node/';
 
@@ -28,23 +33,20 @@ export async function certsRevokeHandler(
   );
   const outcome = await runChange(context, change, { dryRun, yes });
   const {
-    plan: { name, serials, isMonitor },
+    plan: { name, serials, restarts },
     steps,
     notes,
   } = outcome;
   const document = { kind: 'CertsRevoke', names: operator ? [] : [name], operator, serials, dryRun, steps };
-  const { missed: unreachable, pending } = dryRun
-    ? { missed: outcome.observed.connections.failures, pending: [] }
-    : resultOfChange(outcome);
-  const missed = unreachable.map(({ nodeAddress }) => nodeAddress.name);
-  if (dryRun)
-    return {
-      document: { ...document, missed },
-      table: formatNumberedSteps(steps),
-      notes: [...failedAgentNotes(unreachable, 'would not be updated'), ...notes],
-    };
-  return {
-    document: { ...document, missed },
+  if (dryRun) return plannedView(document, outcome.observed.connections.failures, notes);
+  const { missed, pending } = resultOfChange(outcome);
+  const restart =
+    restarts.length === 0
+      ? { restarted: [], pending: [] }
+      : await closeRevokedConnections(context, { yes: true });
+  const unreachable = stillMissed(missed, restart);
+  const view: CommandView = {
+    document: { ...document, missed: namesOf(unreachable) },
     table: `revoked: ${operator ? "the operator's previous certificates" : name}`,
     exit: unreachable.length === 0 ? 'ok' : 'degraded',
     notes: [
@@ -58,7 +60,6 @@ export async function certsRevokeHandler(
             `the agents enforce the revocation already, but etcd on ${pending.join(', ')} started without revocation lists and has a pending restart`,
             `when convenient: ${coordinator()} restart --pending`,
           ]),
-      ...(isMonitor ? [] : [openConnectionsNote()]),
       ...(operator
         ? [
             `earlier state exports contain the revoked key; to create a new export: ${coordinator()} state export FILE`,
@@ -66,6 +67,7 @@ export async function certsRevokeHandler(
         : []),
     ],
   };
+  return withRevocationRestart(view, restart);
 }
 
 async function revokeNode(
@@ -77,33 +79,45 @@ async function revokeNode(
   const outcome = await runChange(context, revokeNodeChange(context, node), options);
   const { plan: serials, steps, notes } = outcome;
   const { dryRun } = options;
-  const unreachable = dryRun ? outcome.observed.connections.failures : resultOfChange(outcome).missed;
-  const missed = unreachable.map(({ nodeAddress }) => nodeAddress.name);
-  const document = { kind: 'CertsRevoke', names: [which], operator: false, serials, dryRun, steps, missed };
-  if (dryRun)
-    return {
-      document,
-      table: formatNumberedSteps(steps),
-      notes: [...failedAgentNotes(unreachable, 'would not be updated'), ...notes],
-    };
-  const { keepsAccess, warnings } = resultOfChange(outcome);
-  const isComplete = missed.length === 0 && !keepsAccess;
-  return {
-    document,
+  const document = { kind: 'CertsRevoke', names: [which], operator: false, serials, dryRun, steps };
+  if (dryRun) return plannedView(document, outcome.observed.connections.failures, notes);
+  const { missed, unmet, warnings } = resultOfChange(outcome);
+  const restart = await closeRevokedConnections(context, { yes: true });
+  const unreachable = stillMissed(missed, restart);
+  const isComplete = unreachable.length === 0 && unmet.length === 0;
+  const view: CommandView = {
+    document: { ...document, missed: namesOf(unreachable) },
     table: `${isComplete ? 'revoked' : 'partly revoked'}: the previous keys of ${node}`,
-    exit: isComplete ? 'ok' : 'degraded',
+    exit: unreachable.length === 0 ? 'ok' : 'degraded',
     notes: [
       ...warnings,
       ...failedAgentNotes(unreachable, 'does not enforce the revocation yet'),
-      ...(missed.length === 0
+      ...(unreachable.length === 0
         ? []
         : [`when every agent is reachable: ${coordinator()} certs revoke ${which}`]),
-      openConnectionsNote(),
       `earlier state exports lack the agent's new certificate; to create a new export: ${coordinator()} state export FILE`,
     ],
   };
+  return withRevocationRestart(withUnmet(view, unmet), restart);
 }
 
-function openConnectionsNote(): string {
-  return `established connections stay open; to close them: ${coordinator()} restart`;
+function plannedView(
+  document: { readonly kind: string; readonly steps: readonly string[] },
+  unreachable: readonly FailedAgent[],
+  notes: readonly string[],
+): CommandView {
+  return {
+    document: { ...document, missed: namesOf(unreachable) },
+    table: formatNumberedSteps(document.steps),
+    notes: [...failedAgentNotes(unreachable, 'would not be updated'), ...notes],
+  };
+}
+
+/** A member receives the revocation lists before it restarts. */
+function stillMissed(missed: readonly FailedAgent[], { restarted }: RevocationRestart): FailedAgent[] {
+  return missed.filter(({ nodeAddress }) => !restarted.includes(nodeAddress.name));
+}
+
+function namesOf(agents: readonly FailedAgent[]): string[] {
+  return agents.map(({ nodeAddress }) => nodeAddress.name);
 }

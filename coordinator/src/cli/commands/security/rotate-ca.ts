@@ -3,10 +3,15 @@
 import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { CommandView } from '../../../base/view.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
+import { nodesWithRevokedConnections } from '../../../cluster/revocation/open-connections.js';
 import { runDespiteOtherDirectories } from '../../../operations/backup/state/catch-up.js';
+import { closeRevokedConnections } from '../../../operations/change/restart/close-connections.js';
 import { formatNumberedSteps, resultOfChange, runChange } from '../../../operations/runner/run-change.js';
-import type { CaRotationRequest } from '../../../operations/security/ca-rotation/plan/plan-rotation.js';
+import {
+  type CaRotationRequest,
+  needsFinalRestart,
+} from '../../../operations/security/ca-rotation/plan/plan-rotation.js';
 import { CaRotationChange } from '../../../operations/security/ca-rotation/rotation-change.js';
 import { certificateRedeploySteps } from '../../../operations/security/clients/plan/deployment.js';
 import { currentMonitorCertificates, monitorExportCommand } from '../../../store/ca/monitor.js';
@@ -15,18 +20,40 @@ import { readRotation } from '../../../store/ca/rotation-record.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import type { CliOptions } from '../../definitions/index.js';
+import { withRevocationRestart } from './revocation-restart.js';
 
 export async function rotateCaHandler(
   context: CommandContext,
   options: CliOptions<'certs rotate-ca'>,
 ): Promise<CommandView> {
   const action = options.finish ? 'finish' : options.abort ? 'abort' : 'rotate';
-  const request: CaRotationRequest = { action, authorities: options.authorities, stolen: options.stolen };
-  const rotate = (given: CommandContext) => runChange(given, new CaRotationChange(given, request), options);
+  const { authorities: requested, stolen, disconnectClients, dryRun, yes } = options;
+  const request: CaRotationRequest = { action, authorities: requested, stolen, disconnectClients };
+  const state = await StateDir.open(context.stateDir);
+  const stored = await readRotation(state);
+  // The rotation ends before its last restart, so a rerun may have only that left.
+  const isEnded = action !== 'rotate' && stored === undefined && !dryRun;
+  if (isEnded && (await nodesWithRevokedConnections(state)).length > 0)
+    return withRevocationRestart(
+      {
+        document: {
+          kind: 'RotateCa',
+          authorities: [],
+          stages: [],
+          outcome: action === 'abort' ? 'aborted' : 'done',
+          applications: [],
+        },
+        table: 'no CA rotation is in progress, but its restart was pending',
+      },
+      await closeRevokedConnections(context, { yes, disconnectClients }),
+    );
   // A thief's copy could supply the keys of the new CAs, so only the member specs are taken over.
-  const isStolen = options.stolen || (await readRotation(await StateDir.open(context.stateDir)))?.stolen;
+  const isStolen = stolen || stored?.stolen;
+  // Without the option, the runner treats the change as an emergency, and refuses nothing for Patroni's sake.
+  const consent = isStolen ? { dryRun, yes } : { dryRun, yes, disconnectClients };
+  const rotate = (given: CommandContext) => runChange(given, new CaRotationChange(given, request), consent);
   const outcome = await (isStolen
-    ? runDespiteOtherDirectories(context, { copies: 'none', dryRun: options.dryRun }, rotate)
+    ? runDespiteOtherDirectories(context, { copies: 'none', dryRun }, rotate)
     : rotate(context));
   const {
     steps,
@@ -44,7 +71,7 @@ export async function rotateCaHandler(
   );
   const overlaps = stages.includes('overlapping');
   const verbs = { rotate: 'rotated the', finish: 'removed the previous', abort: 'returned to the previous' };
-  return {
+  const view: CommandView = {
     document: {
       ...document,
       outcome: action === 'abort' ? 'aborted' : overlaps ? 'exchanged' : 'done',
@@ -52,13 +79,11 @@ export async function rotateCaHandler(
       ...(record.stolen && { keptKeys }),
     },
     table: `${verbs[action]} CAs: ${authorities.join(', ')}${keptKeys.length > 0 ? `; keys NOT replaced on ${keptKeys.join(', ')}` : ''}`,
-    exit: keptKeys.length > 0 ? 'degraded' : 'ok',
     notes: [
       ...(keptKeys.length > 0
         ? [
-            `warning: a copy of the keys of ${keptKeys.join(', ')} still grants access, because earlier releases cannot replace them`,
             nextStep(
-              `upgrade etcd-agent there, then: ${[...keptKeys.map((node) => `${coordinator()} certs revoke node/${node}`), `${coordinator()} restart`].join('; ')}`,
+              `upgrade etcd-agent there, then: ${keptKeys.map((node) => `${coordinator()} certs revoke node/${node}`).join('; ')}`,
             ),
           ]
         : []),
@@ -76,11 +101,6 @@ export async function rotateCaHandler(
             ...behind.flatMap(certificateRedeploySteps),
           ]
         : []),
-      ...(action === 'abort' && behind.length > 0
-        ? [
-            'warning: the CA from the aborted rotation issued certificates to these applications; etcd accepts that CA until they are revoked',
-          ]
-        : []),
       ...monitors.map(
         (each) =>
           `${each.label} needs a new certificate and CA file: ${coordinator()} ${monitorExportCommand(each)}`,
@@ -90,12 +110,6 @@ export async function rotateCaHandler(
             `when ${authorities.includes('etcd') ? 'every application' : 'Prometheus'} has its new certificate files: ${coordinator()} certs rotate-ca --finish`,
           ]
         : []),
-      ...(action === 'rotate' || authorities.every((name) => name === 'agent')
-        ? []
-        : [
-            'members trust the removed CAs until they restart',
-            nextStep(`${coordinator()} restart --pending`),
-          ]),
       ...((await readBackupKey(outcome.observed.maintenance.cluster.state)) === undefined
         ? [
             `earlier exports of the state directory are outdated; to create a new one: ${coordinator()} state export FILE`,
@@ -103,4 +117,21 @@ export async function rotateCaHandler(
         : []),
     ],
   };
+  const shown = withUnmet(view, [
+    ...(keptKeys.length > 0
+      ? [
+          `a copy of the keys of ${keptKeys.join(', ')} still grants access, because earlier releases cannot replace them`,
+        ]
+      : []),
+    ...(action === 'abort' && behind.length > 0
+      ? [
+          `the CA from the aborted rotation issued certificates to ${applications.join(', ')}; etcd accepts that CA until they are revoked`,
+        ]
+      : []),
+  ]);
+  if (!needsFinalRestart(outcome.plan)) return shown;
+  return withRevocationRestart(
+    shown,
+    await closeRevokedConnections(context, { yes: true, disconnectClients }),
+  );
 }

@@ -7,6 +7,7 @@ import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import { describeRevocationRestart } from '../../../cluster/specs/plan/pending-restart.js';
 import { memberRows } from '../../../cluster/status/members.js';
 import { formatNumberedSteps } from '../../../operations/runner/run-change.js';
 import type { BootstrapObservation } from '../../../operations/setup/bootstrap/observe-and-plan.js';
@@ -14,6 +15,7 @@ import type { BootstrapStep } from '../../../operations/setup/bootstrap/plan/pla
 import { bootstrap } from '../../../operations/setup/bootstrap/run.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { endpointHealthLine, memberTable } from '../../output/members.js';
+import { withRemovedNodesRevoked } from '../security/revocation-restart.js';
 
 export async function bootstrapHandler(
   context: CommandContext,
@@ -44,9 +46,15 @@ export async function bootstrapHandler(
         observation,
         findings,
       );
-      return left.length === 0
-        ? view
-        : { ...view, notes: [`${left.join(', ')} has left the cluster`, ...notes, ...(view.notes ?? [])] };
+      const shown =
+        left.length === 0
+          ? view
+          : { ...view, notes: [`${left.join(', ')} has left the cluster`, ...notes, ...(view.notes ?? [])] };
+      return withRemovedNodesRevoked(context, shown, {
+        nodes: left,
+        yes: flags.yes || left.length > 0,
+        disconnectClients: flags.disconnectClients,
+      });
     }
   }
 }
@@ -92,7 +100,13 @@ function summary(
 function describeSteps(steps: readonly BootstrapStep[], { cluster, record }: BootstrapObservation): string {
   const { topology, nodeAddresses } = cluster;
   const { leaving = [] } = record ?? {};
-  const last = leaving.length === 0 ? [] : [`then remove ${leaving.join(', ')} from the cluster`];
+  const last =
+    leaving.length === 0
+      ? []
+      : [
+          `then remove ${leaving.join(', ')} from the cluster`,
+          ...describeRevocationRestart(['the remaining members']),
+        ];
   const nodes = nodeAddresses.map(({ name, clientURL }) => `${name} ${clientURL}`).join(', ');
   return [`Cluster ${topology.name}: ${nodes}`, formatNumberedSteps(steps.map(describe)), ...last].join('\n');
 }

@@ -12,6 +12,16 @@ export function pendingRestartText({ settings, trust, program, etcd }: PendingRe
   return [...settings, ...(trust ? ['the updated CA bundle'] : []), ...(program ? [other] : [])].join(', ');
 }
 
+export const revokedConnectionsText = 'connections from before a revocation';
+
+/** Returns the last step of a plan that revokes certificates, unless no member restarts. */
+export function describeRevocationRestart(members: readonly string[]): string[] {
+  if (members.length === 0) return [];
+  return [
+    `restart ${members.join(', ')} in turn to close the open connections, unless that costs the quorum`,
+  ];
+}
+
 /**
  * Returns true if a restart would switch the member to a different etcd minor version. `running` is the current
  * version.

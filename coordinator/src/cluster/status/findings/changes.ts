@@ -19,6 +19,7 @@ import {
   isMinorVersionChange,
   isRestartPending,
   pendingRestartText,
+  revokedConnectionsText,
 } from '../../specs/plan/pending-restart.js';
 import type { ClusterSummary } from '../cluster-summary.js';
 import { resumeCaRotationAdvice } from '../security/rotation.js';
@@ -164,6 +165,8 @@ function findPendingRestarts(summary: ClusterSummary): ClusterProblem[] {
         why: pendingRestartText(restart),
         command: isMinorVersionChange(restart, endpoint?.status?.version) ? 'upgrade' : 'restart --pending',
       };
+    if (facts.revokedConnections?.includes(name))
+      return { name, why: revokedConnectionsText, command: 'restart --pending' };
     const isRewritten = report?.rewritten?.files.some(({ restartPending }) => restartPending);
     return isRewritten
       ? { name, why: "etcd was started with another program's version of a file", command: `restart ${name}` }

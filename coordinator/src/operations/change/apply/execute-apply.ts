@@ -40,7 +40,11 @@ import { removeMembers } from '../members/remove-change.js';
 import { dropPreviousCas } from './harden-certificates.js';
 import type { LiveApplyPlan } from './plan/apply-facts.js';
 import { retireNodes } from './retire-nodes.js';
-import { recordCertificatesBeforeRemoval, revokeRemovedNodes } from './revoke-removed-nodes.js';
+import {
+  recordCertificatesBeforeRemoval,
+  revokeRemovedNodes,
+  scheduleRestartAfterRemoval,
+} from './revoke-removed-nodes.js';
 
 /** Longer than the minute for which an agent waits for its peers before it starts etcd. */
 const startMsMax = 90_000;
@@ -92,6 +96,7 @@ export async function executeApply(
     canary: canary !== undefined && restarts.includes(canary.node) ? canary : undefined,
     resume: () => resume,
   });
+  await scheduleRestartAfterRemoval(maintenance.cluster, plan.removeLast);
   await removeMembers(context, plan.removeLast, connections, operation);
   for (const node of plan.rebuilt)
     await operation.step(`update the peer URL of ${node.name}`, async () =>

@@ -20,7 +20,7 @@ import {
 } from '../../rolling/plan/closing-endpoints.js';
 import { removeMembers } from '../members/remove-change.js';
 import { commitTopology } from './execute-apply.js';
-import { recordCertificatesBeforeRemoval } from './revoke-removed-nodes.js';
+import { recordCertificatesBeforeRemoval, scheduleRestartAfterRemoval } from './revoke-removed-nodes.js';
 
 /**
  * Removes the members marked as `leaving`. Returns their names, along with notes about the affected clients. Throws
@@ -54,6 +54,7 @@ export async function removeLeavingMembers(
     await recordCertificatesBeforeRemoval(cluster, left, connections);
     // An interrupted run may already have removed a node from the topology.
     const listed = left.filter((node) => nodeAddresses.some(({ name }) => name === node));
+    await scheduleRestartAfterRemoval(cluster, listed);
     await removeMembers(context, listed, connections, operation);
     await operation.step('update the agents', () =>
       commitTopology(context, { topology, sources }, { joining: [], leaving: [] }, connections),

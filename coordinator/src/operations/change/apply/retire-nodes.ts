@@ -1,5 +1,6 @@
 /** Notifies the agents of nodes that are no longer members, so that they stop etcd and leave the cluster alone. */
 import { hasCapability } from '@etcd-agent/protocol';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import { agentFeatureLevel, queryAgents, withAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
@@ -12,7 +13,7 @@ export async function retireNodes(
   nodes: readonly NodeAddress[],
   generation: number,
   connections: AgentConnections,
-): Promise<string[]> {
+): Promise<Warning[]> {
   const enrolled = await enrolledNodes(
     cluster.state,
     nodes.map(({ name }) => name),
@@ -36,13 +37,14 @@ export async function retireNodes(
   return [
     ...responded
       .filter(({ value }) => value === 'tooOld')
-      .map(
-        ({ nodeAddress: { name } }) =>
-          `warning: the agent on ${name} is too old to retire; run there: ${disable}`,
+      .map(({ nodeAddress: { name } }) =>
+        warning('harmless', `the agent on ${name} is too old to retire; run there: ${disable}`),
       ),
-    ...unreachable.map(
-      ({ nodeAddress: { name }, failure }) =>
-        `warning: ${name} was not notified of its removal (${failure.parts.what}); if the host returns and etcd-agent status does not show it as retired, run there: ${disable}`,
+    ...unreachable.map(({ nodeAddress: { name }, failure }) =>
+      warning(
+        'unknown',
+        `${name} was not notified of its removal (${failure.parts.what}); if the host returns and etcd-agent status does not show it as retired, run there: ${disable}`,
+      ),
     ),
   ];
 }

@@ -2,16 +2,13 @@
 
 import { hasCapability } from '@etcd-agent/protocol';
 import type { OutputNote } from '../../../base/advice/next-step.js';
-import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import { failedAgentNotes, withAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
-import {
-  isNodeInLedger,
-  recordInstalledCertificates,
-  revokeRemovedNodeCertificates,
-} from '../../../cluster/revocation/node-ledger.js';
+import { isNodeInLedger, recordInstalledCertificates } from '../../../cluster/revocation/node-ledger.js';
+import { scheduleRevocationRestart } from '../../../cluster/revocation/open-connections.js';
 import { enforceRevocations, syncRevocations } from '../../../cluster/revocation/revocation.js';
 import { readLedger } from '../../../store/ca/ledger/ledger.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
@@ -24,16 +21,18 @@ export async function unreportedCertificateWarnings(
   state: StateDir,
   dropped: readonly string[],
   levels: ReadonlyMap<string, number>,
-): Promise<string[]> {
+): Promise<Warning[]> {
   const ledger = await readLedger(state);
   return dropped
     .filter(
       (node) =>
         !hasCapability(levels.get(node) ?? Infinity, 'certificateReports') && !isNodeInLedger(ledger, node),
     )
-    .map(
-      (node) =>
-        `warning: the agent's etcd certificate on ${node} cannot be revoked unless etcd-agent is upgraded there first`,
+    .map((node) =>
+      warning(
+        'existing',
+        `the agent's etcd certificate on ${node} cannot be revoked unless etcd-agent is upgraded there first`,
+      ),
     );
 }
 
@@ -59,8 +58,8 @@ export async function recordCertificatesBeforeRemoval(
 }
 
 /**
- * Revokes the certificates of the removed nodes and returns any warnings. Call this after saving the topology. `links`
- * must be the agent connections for the remaining nodes.
+ * Revokes the certificates of the removed nodes, and reports the agents that missed that. Call this after saving the
+ * topology. `links` must be the agent connections for the remaining nodes.
  */
 export async function revokeRemovedNodes(
   state: StateDir,
@@ -74,23 +73,23 @@ export async function revokeRemovedNodes(
     await syncRevocations(state, links);
     return [];
   }
-  const shared = await revokeRemovedNodeCertificates(state);
   const missed = [...failures, ...(await enforceRevocations(state, links))];
-  const ledger = await readLedger(state);
-  const incomplete = enrolled.flatMap((name) => {
-    if (!isNodeInLedger(ledger, name))
-      return [`some certificates issued to ${name} are not recorded in the state directory`];
-    const entries = shared.filter(({ node }) => node === name);
-    return entries.map(
-      ({ serial }) =>
-        `a certificate issued to ${name} shares serial number ${serial} with another certificate that is in use`,
-    );
-  });
-  return [
-    ...incomplete.map(
-      (why) =>
-        `warning: ${why}, so the host keeps access to etcd; erase its keys, or run: ${coordinator()} certs rotate-ca`,
-    ),
-    ...failedAgentNotes(missed, `still accepts the certificates of ${enrolled.join(', ')}`),
-  ];
+  // A restart also delivers the lists.
+  await scheduleRevocationRestart(
+    state,
+    missed.map(({ nodeAddress }) => nodeAddress.name),
+  );
+  return failedAgentNotes(missed, `still accepts the certificates of ${enrolled.join(', ')}`);
+}
+
+/**
+ * Schedules the restart that closes the connections of nodes whose members are about to be removed. Pass only members
+ * that are serving: a lost host has no connections, and its replacement must not wait.
+ */
+export function scheduleRestartAfterRemoval(
+  { state, nodeAddresses }: Cluster,
+  serving: readonly string[],
+): Promise<void> {
+  const staying = nodeAddresses.map(({ name }) => name).filter((name) => !serving.includes(name));
+  return scheduleRevocationRestart(state, serving.length === 0 ? [] : staying);
 }

@@ -1,7 +1,10 @@
 import { memberId } from '@etcd-agent/etcd';
 import { LinkError } from '@etcd-agent/protocol';
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 import { ResponseLostError } from '../../../cluster/link/dial-error.js';
+import { nodesWithRevokedConnections } from '../../../cluster/revocation/open-connections.js';
+import { updateLedger } from '../../../store/ca/ledger/ledger.js';
+import * as authorities from '../../../store/ca/signing-authority.js';
 import { type RunningCluster, runningCluster, unaudited } from '../../../testing/running-cluster.js';
 import { failedGuard } from '../../../testing/running-node.js';
 import { removeMemberChange, removeMembers } from './remove-change.js';
@@ -21,6 +24,33 @@ it('a member is removed only after confirmation, and every agent learns of it', 
   await cluster.run(change());
   expect(cluster.history).toEqual(['remove n2']);
   expect(cluster.nodes.map(({ spec }) => spec?.unwanted)).toEqual([['n2'], ['n2'], ['n2']]);
+});
+
+it.each([
+  ['revokes the certificates of a lost host, and restarts nothing', true, ['0c']],
+  ['revokes nothing while the member stays listed', false, undefined],
+])('member remove %s', async (_, isRemoved, revoked) => {
+  const entry = {
+    list: 'peer' as const,
+    chain: [],
+    publicKeySha256: 'a'.repeat(64),
+    notAfter: '2100-01-01T00:00:00.000Z',
+  };
+  await updateLedger(cluster.state, () => ({
+    certificates: [
+      { ...entry, node: 'n0', serial: '0a' },
+      { ...entry, node: 'n2', serial: '0c' },
+    ],
+  }));
+  vi.spyOn(authorities, 'readAuthority').mockResolvedValue({ chain: '' } as never);
+  cluster.node('n2').set({ isUp: false, isAgentUp: false });
+  if (!isRemoved)
+    cluster.setAll({
+      handlers: { 'member.remove': ({ dryRun }) => (dryRun ? { removed: false, guards: [] } : refusal) },
+    });
+  await cluster.run(change());
+  expect([cluster.node('n0').revoked?.peer, cluster.node('n1').revoked?.peer]).toEqual([revoked, revoked]);
+  expect(await nodesWithRevokedConnections(cluster.state)).toEqual([]);
 });
 
 it('a member that was replaced during the prompt is kept', async () => {

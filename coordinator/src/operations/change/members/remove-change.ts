@@ -6,11 +6,21 @@ import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { system } from '../../../base/system.js';
+import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { probeCluster } from '../../../cluster/members/probe-members.js';
 import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import { nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
+import {
+  recordInstalledCertificates,
+  revokeNodeCertificates,
+} from '../../../cluster/revocation/node-ledger.js';
+import {
+  type RemainingAccess,
+  remainingAccessOfRemoved,
+} from '../../../cluster/revocation/remaining-access.js';
+import { enforceRevocations } from '../../../cluster/revocation/revocation.js';
 import type { AuditedOperation } from '../../../store/audit/operation.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import { observeEndpointUsers } from '../../rolling/client-endpoints.js';
@@ -31,11 +41,18 @@ export interface RemovalObservation {
   readonly staying: readonly NodeAddress[];
 }
 
+export interface RemovalRevocation extends RemainingAccess {
+  /** The remaining members that still accept the node's certificates. */
+  readonly missed: readonly FailedAgent[];
+}
+
+type RemovalResult = MemberRemovalOutcome & { readonly revocation?: RemovalRevocation };
+
 export function removeMemberChange(
   context: CommandContext,
   node: string,
   disconnectClients = false,
-): Change<RemovalObservation, MemberRemovalFacts, MemberRemovalOutcome> {
+): Change<RemovalObservation, MemberRemovalFacts, RemovalResult> {
   /**
    * The member shown in the confirmation prompt. Used to detect whether a repair changed the member ID while the prompt
    * was open.
@@ -56,7 +73,10 @@ export function removeMemberChange(
       // A second probe would wait for a lost host again.
       const view = await removal.observe();
       const facts = await observeRemoval({ ...removal, observe: async () => view }, connections);
-      const members = view.endpoints.map(({ name, health }) => ({ node: name, healthy: health.kind === 'healthy' }));
+      const members = view.endpoints.map(({ name, health }) => ({
+        node: name,
+        healthy: health.kind === 'healthy',
+      }));
       const users = await observeEndpointUsers(cluster, allClients, members);
       shown ??= facts;
       const staying = desiredNodes(cluster.nodeAddresses, record).filter(({ name }) => name !== node);
@@ -69,23 +89,51 @@ export function removeMemberChange(
     outline({ node: _, ...before }, { removal: { cluster } }) {
       const refusal = before.guards.find(({ ok }) => !ok)?.reason;
       return {
-        steps: refusal === undefined ? [`remove ${node} from the cluster (irreversible)`] : [],
+        steps:
+          refusal === undefined
+            ? [
+                `remove ${node} from the cluster (irreversible)`,
+                `revoke the certificates of ${node} (irreversible)`,
+              ]
+            : [],
         refusal,
         nodes: [node],
         removed: [node],
         before,
         resume: `${coordinator()} member remove ${node}`,
         confirmation: {
-          question: `Remove ${node} (member ${before.memberId ?? 'already removed'}) from ${cluster.topology.name}?`,
+          question: `Remove ${node} (member ${before.memberId ?? 'already removed'}) from ${cluster.topology.name}, and revoke its certificates?`,
         },
       };
     },
-    execute: (facts, { removal, connections }, operation) =>
-      removeMember(removal, connections, facts, operation),
+    async execute(facts, observed, operation) {
+      const outcome = await removeMember(observed.removal, observed.connections, facts, operation);
+      // A member that is still listed needs its peer certificate to vote.
+      if (outcome.kind !== 'removed') return outcome;
+      const revocation = await operation.step(`revoke the certificates of ${node}`, () => revoke(observed));
+      return { ...outcome, revocation };
+    },
     audit: ({ kind, facts: { node: _, ...after } }) => ({
       outcome: kind === 'removed' ? 'ok' : kind === 'unknown' ? 'failed' : 'refused',
       after: { ...after, outcome: kind },
     }),
+  };
+}
+
+/** Needs no signer, and restarts no member. */
+async function revoke({
+  removal: { cluster, node },
+  connections,
+  staying,
+}: RemovalObservation): Promise<RemovalRevocation> {
+  await recordInstalledCertificates(cluster.state, connections.links);
+  await revokeNodeCertificates(cluster.state, node);
+  const stays = ({ nodeAddress }: { readonly nodeAddress: NodeAddress }) =>
+    staying.some(({ name }) => name === nodeAddress.name);
+  const missed = await enforceRevocations(cluster.state, connections.links.filter(stays));
+  return {
+    missed: [...connections.failures.filter(stays), ...missed],
+    ...(await remainingAccessOfRemoved(cluster, [node])),
   };
 }
 

@@ -45,6 +45,7 @@ async function replace(responses: Parameters<typeof fakeLink>[1], unwanted: stri
       nodes.map((node) =>
         fakeLink(node, {
           'spec.apply': () => ({ changed: true }),
+          'pki.revocations': () => ({ lists: { etcd: [], peer: [] } }),
           'heal.status': () => healStatusOf('n2'),
           'node.observe': () => ({ etcd: { kind: 'notRunning' } }) as never,
           'member.replace': ({ dryRun }) => response(!dryRun),

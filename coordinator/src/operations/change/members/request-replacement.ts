@@ -4,7 +4,7 @@
  */
 
 import { isOlderMinor, parseEtcdVersion, skipsMinor } from '@etcd-agent/etcd';
-import { DialError, observeUntil } from '@etcd-agent/platform';
+import { DialError, ignoreErrors, observeUntil } from '@etcd-agent/platform';
 import type {
   AgentMethods,
   HealStatus,
@@ -25,17 +25,27 @@ import { isNotEnrolled, isResponseLost } from '../../../cluster/link/dial-error.
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { type Cluster, nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
+import { certificateLedgerEntries } from '../../../cluster/revocation/node-ledger.js';
+import { syncRevocations } from '../../../cluster/revocation/revocation.js';
 import { findMissedChanges, publishSpecs, refuseStaleState } from '../../../cluster/specs/publish-specs.js';
 import { storedTopologyFile } from '../../../cluster/status/unfinished-change.js';
 import { operatorName } from '../../../store/audit/operator.js';
+import { revokedSerialIn } from '../../../store/ca/ledger/ledger.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import type { AuditedSteps, Change } from '../../runner/change.js';
+import { rehearseAndInstallCertificates } from '../../security/certificates/install-certificates.js';
+import {
+  issueCertificatesForNodes,
+  readInstalledCertificates,
+} from '../../security/certificates/issue-node-certificates.js';
 
 export type MemberReplaceResponse = RpcResult<AgentMethods, 'member.replace'>;
 
 interface Observed {
   readonly isDesired: boolean;
+  /** Whether the node's certificates were revoked, as by its removal. */
+  readonly isRevoked: boolean;
   readonly slow: SlownessDiagnosis | null;
   /** The agent's response to a dry run. */
   readonly preview: MemberReplaceResponse;
@@ -53,6 +63,7 @@ interface Requested {
 const requestMsMax = 60_000;
 /** How long to wait for the repair to start if the response to the request is lost. */
 const lostResponseMsMax = 20_000;
+const reissueStep = 'replace the revoked keys and certificates';
 const allowRejoinStep = 'allow the removed node to rejoin';
 
 /**
@@ -60,7 +71,7 @@ const allowRejoinStep = 'allow the removed node to rejoin';
  * only starts the replacement; call `followRepair` to wait for completion.
  */
 export function replaceMemberChange(
-  { stateDir }: CommandContext,
+  context: CommandContext,
   node: string,
 ): Change<Observed, readonly string[], Requested> {
   return {
@@ -69,21 +80,25 @@ export function replaceMemberChange(
     excludesMaintenance: false,
     duringAdoption: 'refused',
     urgent: true,
-    observe: () => observeNode(stateDir, node),
-    // Ignore the safety checks for a removed node, because they always fail until the node is allowed to rejoin.
-    plan: ({ isDesired, preview }) =>
-      isDesired ? preview.guards.filter(({ ok }) => !ok).map(({ guard }) => guard) : [],
-    outline: (failing, { isDesired, preview }) =>
+    observe: () => observeNode(context.stateDir, node),
+    // Ignore the safety checks for a removed or revoked node, because they always fail until it is allowed to rejoin.
+    plan: ({ isDesired, isRevoked, preview }) =>
+      isDesired && !isRevoked ? preview.guards.filter(({ ok }) => !ok).map(({ guard }) => guard) : [],
+    outline: (failing, { isDesired, isRevoked, preview }) =>
       failing.length > 0
         ? { nodes: [node], steps: [], refusal: `safety checks failed: ${failing.join(', ')}` }
         : {
             nodes: [node],
-            steps: [...(isDesired ? [] : [allowRejoinStep]), ...preview.steps],
+            steps: [
+              ...(isRevoked ? [reissueStep] : []),
+              ...(isDesired ? [] : [allowRejoinStep]),
+              ...preview.steps,
+            ],
             confirmation: { question: confirmationQuestion(node, preview) },
           },
     async execute(_, observed, operation) {
       const before = await observed.status();
-      if (!observed.isDesired) await allowRejoin(stateDir, node, operation);
+      if (!observed.isDesired || observed.isRevoked) await allowRejoin(context, node, operation);
       return {
         before,
         response: await operation.step('request the repair', () => requestRepair(observed, before)),
@@ -127,6 +142,11 @@ async function observeNode(stateDir: string, node: string): Promise<Observed> {
     await withAgent(cluster, nodeAddress, (link) => refuseOutdatedNode(cluster, record, link));
   return {
     isDesired,
+    // A repair must not fail because of this query.
+    isRevoked:
+      (await withAgent(cluster, nodeAddress, (link) => hasRevokedCertificate(cluster.state, link)).catch(
+        ignoreErrors(Failure),
+      )) === true,
     slow: (await queryLatencies(cluster, [nodeAddress]))[0]?.latency.slow ?? null,
     preview,
     // Each call reconnects, because the agent may restart during the repair.
@@ -179,7 +199,11 @@ function refuseIncompatibleEtcd(node: string, { etcd, pendingRestart }: NodeObse
  * Allows a removed node to rejoin. This is the only step of a replacement that writes to the state directory, so the
  * lock is taken here.
  */
-async function allowRejoin(stateDir: string, node: string, operation: AuditedSteps): Promise<void> {
+async function allowRejoin(
+  { stateDir, progress }: CommandContext,
+  node: string,
+  operation: AuditedSteps,
+): Promise<void> {
   const state = await StateDir.open(stateDir);
   await state.whileLocked('coordinator member replace', async () => {
     const cluster = await openCluster(stateDir);
@@ -187,12 +211,28 @@ async function allowRejoin(stateDir: string, node: string, operation: AuditedSte
     const unwanted = record.unwanted.filter((name) => name !== node);
     await withAgents(cluster, cluster.nodeAddresses, async (connections) => {
       refuseStaleState(record, connections);
+      const link = connections.links.find(({ nodeAddress }) => nodeAddress.name === node);
+      if (link === undefined) throw notUpdated(node);
+      if (await hasRevokedCertificate(state, link))
+        await progress.phase('Issue and install new certificates', async (report) => {
+          const issued = await issueCertificatesForNodes(cluster, [link], report);
+          await operation.step(reissueStep, () => rehearseAndInstallCertificates(cluster, issued, [link]));
+        });
+      // The node has missed the revocations since its removal.
+      const [missed] = await syncRevocations(state, [link], [node]);
+      if (missed !== undefined) throw missed.failure;
       const { updated } = await operation.step(allowRejoinStep, () =>
         publishSpecs(cluster, { ...record, unwanted }, connections),
       );
       if (!updated.includes(node)) throw notUpdated(node);
     });
   });
+}
+
+async function hasRevokedCertificate(state: StateDir, link: NodeLink): Promise<boolean> {
+  for (const { list, pem } of certificateLedgerEntries((await readInstalledCertificates(link)) ?? {}))
+    if ((await revokedSerialIn(state, list, pem)) !== undefined) return true;
+  return false;
 }
 
 async function requestRepair(

@@ -3,6 +3,8 @@
  * features. Existing members are reconfigured and upgraded before any node is added, because members cannot restart
  * while another one is joining. New nodes therefore start with the final settings and version.
  */
+
+import { describeRevocationRestart } from '../../../cluster/specs/plan/pending-restart.js';
 import { formatDifference } from '../../../store/topology/changes/differences.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import type { ParsedTopology, Topology } from '../../../store/topology/read.js';
@@ -228,6 +230,7 @@ function bootstrapStage({ target, desired, lifecycle, joining, leaving = [] }: C
       ...(joining.length === 0 ? [] : join),
       'wait until every member is healthy',
       ...leaving.map((node) => `remove ${node} from the cluster and revoke its certificates (irreversible)`),
+      ...describeRevocationRestart(leaving.length === 0 ? [] : ['the remaining members']),
     ],
     effects: describeBootstrapEffects(desired, { leaving, isReset: false }),
   };

@@ -30,6 +30,8 @@ export interface AgentRestartFacts {
   readonly hasData: boolean;
   readonly isRolledBack: boolean;
   readonly hasHiddenFiles?: boolean;
+  /** Whether the member may still serve a revoked certificate on an open connection. */
+  readonly hasRevokedConnections?: boolean;
   /** The changes that are waiting for a restart. Undefined if etcd is not running or the agent does not report them. */
   readonly pending: PendingRestart | undefined;
   /**

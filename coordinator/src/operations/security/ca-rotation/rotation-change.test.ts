@@ -1,7 +1,16 @@
 import { createAuthority } from '@etcd-agent/pki';
 import { expect, it, vi } from 'vitest';
+import { warning, warningText } from '../../../base/advice/warning.js';
+import { nodesWithRevokedConnections } from '../../../cluster/revocation/open-connections.js';
+import { saveRotation, saveStandbyCas } from '../../../store/ca/rotation-record.js';
 import { saveAuthority } from '../../../store/ca/signing-authority.js';
-import { type CertifiedCluster, certifiedCluster, ecdsaKey } from '../../../testing/certified-cluster.js';
+import {
+  addApplication,
+  type CertifiedCluster,
+  certifiedCluster,
+  ecdsaKey,
+  newTestCa,
+} from '../../../testing/certified-cluster.js';
 import { threeNodeTopology } from '../../../testing/topologies.js';
 import { CaRotationChange } from './rotation-change.js';
 import * as runStageModule from './run-stage.js';
@@ -14,11 +23,13 @@ async function setUp() {
     draft: world.state.draft(),
     issued: [],
     rekeying: [],
-    warnings: [stage],
+    warnings: [warning('harmless', stage)],
   }));
   const executeStage = vi
     .spyOn(runStageModule, 'executeRotationStage')
-    .mockImplementation(async (_context, _stage, { warnings }) => void completed.push(...warnings));
+    .mockImplementation(
+      async (_context, _stage, { warnings }) => void completed.push(...warnings.map(warningText)),
+    );
   const change = new CaRotationChange(world.context, {
     action: 'rotate',
     authorities: ['peer'],
@@ -111,4 +122,42 @@ it('after a compromise, reports every node that is not recorded as having new ke
     new CaRotationChange(context, { action: 'rotate', authorities: [], stolen: true }),
   );
   expect(keptKeys).toEqual(['n0', 'n2']);
+});
+
+/** An application has a certificate from the previous etcd CA. */
+async function setUpOverlap() {
+  const world = await setUp();
+  await addApplication(world.cluster, 'app');
+  const next = await newTestCa('next');
+  await saveAuthority(world.state, 'etcd', next);
+  await saveStandbyCas(world.state, { etcd: next });
+  const startedAt = new Date().toISOString();
+  await saveRotation(world.state, { startedAt, former: { etcd: '0'.repeat(64) }, stage: 'overlapping' });
+  return world;
+}
+
+it('--finish is refused until every application has a certificate from the new CA', async () => {
+  const { run, context, cluster, completed } = await setUpOverlap();
+  const finish = () =>
+    run(new CaRotationChange(context, { action: 'finish', authorities: [], stolen: false }));
+  await expect(finish()).rejects.toMatchObject({
+    parts: { exit: 'refused', next: expect.stringMatching(/certs client app\n.*\n.*--disconnect-clients/) },
+  });
+  await addApplication(cluster, 'app');
+  await finish();
+  expect(completed).toEqual(['finishing']);
+});
+
+it.each(['finish', 'abort'] as const)('--%s schedules a restart of every member', async (action) => {
+  const { run, context, state } = await setUpOverlap();
+  await run(
+    new CaRotationChange(context, { action, authorities: [], stolen: false, disconnectClients: true }),
+  );
+  expect(await nodesWithRevokedConnections(state)).toEqual(['n0', 'n1', 'n2']);
+});
+
+it('--stolen schedules a restart for the agent CA alone, because it also revokes the operator', async () => {
+  const { run, context, state } = await setUp();
+  await run(new CaRotationChange(context, { action: 'rotate', authorities: ['agent'], stolen: true }));
+  expect(await nodesWithRevokedConnections(state)).toEqual(['n0', 'n1', 'n2']);
 });

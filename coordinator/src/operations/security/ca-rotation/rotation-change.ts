@@ -3,6 +3,7 @@ import { chainToRoot, isIssuedBy, readCertificate } from '@etcd-agent/pki';
 import { ignoreErrors } from '@etcd-agent/platform';
 import { hasCapability } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { requireCapability } from '../../../cluster/agents/plan/require-agents.js';
@@ -10,6 +11,7 @@ import { withAgents } from '../../../cluster/agents/query-agents.js';
 import { type AgentConnections, combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { type MaintenanceContext, openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
+import { scheduleRevocationRestart } from '../../../cluster/revocation/open-connections.js';
 import { agentCopyStatus } from '../../../cluster/state-copies/copy-status.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import {
@@ -32,13 +34,16 @@ import { listConnectedClients } from '../../rolling/connected-clients.js';
 import { downtimeWarning, type RestartFacts } from '../../rolling/plan/check-restarts.js';
 import type { AuditedSteps, Change, ChangeOutline, ResourceScope } from '../../runner/change.js';
 import { refuseAdoptedRotation } from '../certificates/plan/retained-certificates.js';
+import { reissueCommand } from '../clients/plan/deployment.js';
 import {
   type CaRotationFacts,
   type CaRotationPlan,
   type CaRotationRequest,
   type CurrentAuthority,
   describeRotationSteps,
+  needsFinalRestart,
   planCaRotation,
+  refuseRejectedApplications,
   rejectedMonitorCertificates,
   rotationRollbackBlocker,
   stageRestartsMembers,
@@ -56,9 +61,13 @@ interface Observed extends CaRotationFacts {
   readonly connections: AgentConnections;
   readonly restarts: RestartFacts;
   /** Applications whose certificates were issued by the previous etcd CA. */
-  readonly behind: readonly string[];
+  readonly behind: { readonly names: readonly string[]; readonly reissue: readonly string[] };
   /** The addresses of the connected clients. */
   readonly connected: readonly string[];
+}
+
+interface Plan extends CaRotationPlan {
+  readonly warnings: readonly Warning[];
 }
 
 const actions = {
@@ -74,9 +83,11 @@ interface Rotated {
   readonly keptKeys: readonly string[];
 }
 
-export class CaRotationChange implements Change<Observed, CaRotationPlan, Rotated> {
+export class CaRotationChange implements Change<Observed, Plan, Rotated> {
   readonly action: string;
   readonly interruptsMembers = true;
+  /** The restart after `--finish` or `--abort` has its own check. */
+  readonly patroniCheck?: 'notNeeded';
   readonly excludesMaintenance = true;
   readonly respectsDrain = true;
   readonly duringAdoption = 'refused';
@@ -87,6 +98,7 @@ export class CaRotationChange implements Change<Observed, CaRotationPlan, Rotate
     private readonly request: CaRotationRequest,
   ) {
     this.action = actions[request.action];
+    if (request.action !== 'rotate') this.patroniCheck = 'notNeeded';
   }
 
   async observe(scope: ResourceScope): Promise<Observed> {
@@ -95,17 +107,19 @@ export class CaRotationChange implements Change<Observed, CaRotationPlan, Rotate
     const connections = await scope.agents(cluster, nodeAddresses, true);
     if (connections.failures.length > 0) throw combineNodeFailures(connections.failures);
     const clients = await listConnectedClients(connections.links, nodeAddresses);
+    const names = await clientsOnPreviousCa(cluster.state);
+    const issued = validCertificates(await readIssuedCertificates(cluster.state), new Date());
     return {
       ...(await observeAuthorities(cluster)),
       maintenance,
       connections,
       restarts: await observeForRotation(maintenance, connections),
-      behind: await clientsOnPreviousCa(cluster.state),
+      behind: { names, reissue: issued.filter(({ name }) => names.includes(name)).map(reissueCommand) },
       connected: [...new Set(clients.map(({ address }) => address))],
     };
   }
 
-  plan(observed: Observed): CaRotationPlan {
+  plan(observed: Observed): Plan {
     const plan = planCaRotation(this.request, observed);
     const {
       restarts,
@@ -122,13 +136,10 @@ export class CaRotationChange implements Change<Observed, CaRotationPlan, Rotate
         cluster.topology,
         nodeAddresses.map(({ name }) => name),
       );
-    return plan;
+    return { ...plan, warnings: refuseRejectedApplications(this.request, plan, observed.behind) };
   }
 
-  outline(
-    plan: CaRotationPlan,
-    { maintenance: { cluster, nodeAddresses }, behind }: Observed,
-  ): ChangeOutline {
+  outline(plan: CaRotationPlan, { maintenance: { cluster, nodeAddresses } }: Observed): ChangeOutline {
     const nodes = nodeAddresses.map(({ name }) => name);
     const { name } = cluster.topology;
     const outage = plan.stages.some((stage) => stageRestartsMembers(plan.record, stage))
@@ -140,7 +151,7 @@ export class CaRotationChange implements Change<Observed, CaRotationPlan, Rotate
         : '';
     const questions = {
       rotate: `${outage}${cutOff}Rotate the CAs (${rotatedAuthorities(plan.record).join(', ')}) of ${name}?`,
-      finish: `${behind.length > 0 ? `${behind.join(', ')} will be rejected. ` : ''}Clients that trust only the previous CA will fail. Finish the CA rotation for ${name}?`,
+      finish: `Clients that trust only the previous CA will fail. Finish the CA rotation for ${name}?`,
       abort: `Clients that trust only the new CA will fail. Abort the CA rotation for ${name}?`,
     };
     return {
@@ -152,9 +163,9 @@ export class CaRotationChange implements Change<Observed, CaRotationPlan, Rotate
   }
 
   async rehearse(
-    { record, stages }: CaRotationPlan,
+    { record, stages, warnings }: Plan,
     { maintenance: { cluster }, connections, connected, monitors, restarts }: Observed,
-  ): Promise<string[]> {
+  ): Promise<Warning[]> {
     this.rehearsed = await prepareRotationStage(
       { context: this.context, cluster, connections, record },
       stages[0]!,
@@ -164,18 +175,33 @@ export class CaRotationChange implements Change<Observed, CaRotationPlan, Rotate
       ([, level]) => record.stolen && !hasCapability(level, 'keyReplacement'),
     );
     return [
+      ...warnings,
       ...this.rehearsed.warnings,
       ...(record.stolen && (await agentCopyStatus(cluster)) !== 'off'
-        ? ["the agents' copies of the state will be replaced, even if another directory wrote them"]
+        ? [
+            warning(
+              'emergency',
+              "the agents' copies of the state will be replaced, even if another directory wrote them",
+            ),
+          ]
         : []),
-      ...older.map(
-        ([node]) => `warning: ${node} will keep its keys unless etcd-agent is upgraded there first`,
+      ...older.map(([node]) =>
+        warning('emergency', `${node} will keep its keys unless etcd-agent is upgraded there first`),
       ),
-      ...rejectedMonitorCertificates({ record, stages }, monitors).map(
-        ({ label }) =>
-          `warning: the agents will reject ${label} until you export again and copy the files; silence the alert EtcdClusterUnreachable first`,
+      ...rejectedMonitorCertificates({ record, stages }, monitors).map(({ label }) =>
+        warning(
+          'requested',
+          `the agents will reject ${label} until you export again and copy the files; silence the alert EtcdClusterUnreachable first`,
+        ),
       ),
-      ...(showsClients ? [`connected clients: ${connected.join(', ')}`] : []),
+      ...(showsClients
+        ? [
+            warning(
+              'unknown',
+              `clients are connected from ${connected.join(', ')}; whether they have the current certificate files cannot be checked`,
+            ),
+          ]
+        : []),
     ];
   }
 
@@ -184,6 +210,13 @@ export class CaRotationChange implements Change<Observed, CaRotationPlan, Rotate
     { maintenance: { cluster, nodeAddresses } }: Observed,
     operation: AuditedSteps,
   ): Promise<Rotated> {
+    if (needsFinalRestart({ record, stages }))
+      await operation.step('schedule the restart', () =>
+        scheduleRevocationRestart(
+          cluster.state,
+          nodeAddresses.map(({ name }) => name),
+        ),
+      );
     let rekeyed: readonly string[] = [];
     for (const stage of stages) {
       // The last stage deletes the record.

@@ -1,6 +1,7 @@
 /** Runs one stage of a CA rotation. Prepares and tests the changes in memory, then saves and applies them. */
 import { effectiveQuota } from '@etcd-agent/etcd';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { PhaseReporter } from '../../../base/progress.js';
 import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
@@ -57,7 +58,7 @@ export interface PreparedRotationStage {
   readonly issued: readonly IssuedNodeCertificates[];
   /** The nodes that get new keys in this stage. */
   readonly rekeying: readonly string[];
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
 }
 
 /**
@@ -92,7 +93,9 @@ export function prepareRotationStage(
       running: !record.stolen,
     });
     if (stage !== 'trusting') await rehearseOperatorCertificate(cluster, draft);
-    const notes = isNew ? userSuppliedCaProblems(cluster.topology).map((note) => `warning: ${note}`) : [];
+    const notes = isNew
+      ? userSuppliedCaProblems(cluster.topology).map((note) => warning('requested', note))
+      : [];
     return { ...prepared, warnings: [...warnings, ...notes] };
   });
 }

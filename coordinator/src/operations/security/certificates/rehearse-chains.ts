@@ -2,6 +2,7 @@
 import { mutualTlsRequestError } from '@etcd-agent/platform';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
 import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
@@ -44,7 +45,7 @@ export async function rehearseCertificatesOnNodes(
   issued: readonly IssuedNodeCertificates[],
   links: readonly NodeLink[],
   { previous, running = false }: ExtraTrust = {},
-): Promise<{ readonly warnings: string[]; readonly rejected: readonly FailedAgent[] }> {
+): Promise<{ readonly warnings: Warning[]; readonly rejected: readonly FailedAgent[] }> {
   const trusts = [await currentTrustedRoots(state), ...(previous === undefined ? [] : [previous])];
   const nodes = new Map(issued.map((node) => [linkForNode(node, links), node]));
   const { responded, unreachable } = await queryAgents(
@@ -64,7 +65,10 @@ export async function rehearseCertificatesOnNodes(
         ]);
       if (result?.kind === 'served') return [];
       return [
-        `warning: the certificates were not tested with etcd on ${name}: ${result?.why ?? 'the agent is too old'}`,
+        warning(
+          'unknown',
+          `the certificates were not tested with etcd on ${name}: ${result?.why ?? 'the agent is too old'}`,
+        ),
       ];
     },
   );
@@ -74,7 +78,7 @@ export async function rehearseCertificatesOnNodes(
 /** Tests the new certificates and returns any warnings. Throws a Failure for the first node that rejects a certificate. */
 export async function requireCertificatesAccepted(
   ...request: Parameters<typeof rehearseCertificatesOnNodes>
-): Promise<string[]> {
+): Promise<Warning[]> {
   const { warnings, rejected } = await rehearseCertificatesOnNodes(...request);
   if (rejected[0] !== undefined) throw rejected[0].failure;
   return warnings;

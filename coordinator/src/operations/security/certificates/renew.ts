@@ -3,6 +3,7 @@
  * connections. If a node is unreachable, renewal continues on the other nodes.
  */
 import { classifyExpiry, isDueForRenewal, readCertificate } from '@etcd-agent/pki';
+import type { Warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
 import { ignoreRemovedNodeFailures, queryAgents } from '../../../cluster/agents/query-agents.js';
@@ -135,6 +136,7 @@ export class RenewCertificatesChange implements Change<Observed, RenewPlan, Cert
         ...nodeCertificateFacts(nodeAddress.name, value.certificates, adopted),
         lacksServerName: unnamed.includes(nodeAddress.name),
       })),
+      removed: record?.unwanted ?? [],
       isBootstrapped: record?.completedAt !== undefined,
       unready: [...unreachable, ...older].map(({ nodeAddress }) => nodeAddress.name),
     };
@@ -148,7 +150,7 @@ export class RenewCertificatesChange implements Change<Observed, RenewPlan, Cert
     return { steps: describeRenewSteps(plan, observed), nodes: plan.members };
   }
 
-  async rehearse(plan: RenewPlan, { cluster, draft, connections, replaced }: Observed): Promise<string[]> {
+  async rehearse(plan: RenewPlan, { cluster, draft, connections, replaced }: Observed): Promise<Warning[]> {
     const next = { ...cluster, state: draft };
     const rows = await renewLocalCertificates(next, { ...plan, operator: false }, new Date());
     const why =

@@ -9,7 +9,6 @@ import { ensureEtcdLogin } from '../../../cluster/auth/etcd-login.js';
 import { combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { observePatroni } from '../../../cluster/patroni/observe-patroni.js';
-import { describeConflict } from '../../../cluster/patroni/plan/conflicts.js';
 import { type MaintenanceContext, openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { readIssuedCertificates, validCertificates } from '../../../store/ca/ledger/issued-certificates.js';
@@ -30,7 +29,11 @@ interface ObservedAuth extends AuthFacts {
   readonly links?: readonly NodeLink[];
 }
 
-export function authChange(stateDir: string, enabled: boolean): Change<ObservedAuth, AuthPlan, void> {
+export function authChange(
+  stateDir: string,
+  enabled: boolean,
+  disconnectClients = false,
+): Change<ObservedAuth, AuthPlan, void> {
   return {
     action: enabled ? loggedActions.authEnable : loggedActions.authDisable,
     interruptsMembers: false,
@@ -44,7 +47,7 @@ export function authChange(stateDir: string, enabled: boolean): Change<ObservedA
       const { links, ...agents } = await observeAgents(scope, observed.maintenance);
       return { ...observed, patroni, agents, links };
     },
-    plan: enabled ? planAuthEnable : planAuthDisable,
+    plan: (observed) => (enabled ? planAuthEnable(observed, disconnectClients) : planAuthDisable(observed)),
     outline({ steps }, { maintenance, access }) {
       const { name } = maintenance.cluster.topology;
       const question = enabled
@@ -55,11 +58,7 @@ export function authChange(stateDir: string, enabled: boolean): Change<ObservedA
         confirmation: access.enabled === enabled ? undefined : { question },
       };
     },
-    // Unlike the preview, these warnings are also shown with --yes.
-    rehearse: ({ patroniConflicts = [] }) =>
-      patroniConflicts.length === 0
-        ? undefined
-        : Promise.resolve(patroniConflicts.map((conflict) => `warning: ${describeConflict(conflict)}`)),
+    rehearse: ({ warnings }) => (warnings.length === 0 ? undefined : Promise.resolve(warnings)),
     async execute({ steps }, { maintenance, links = [] }, operation) {
       const { state, topology } = maintenance.cluster;
       const actions: Record<AuthStep, () => Promise<void>> = {

@@ -1,5 +1,9 @@
 import { keyMatches, serialsOf } from '@etcd-agent/pki';
 import { expect, it, vi } from 'vitest';
+import {
+  nodesWithRevokedConnections,
+  recordClosedConnections,
+} from '../../../cluster/revocation/open-connections.js';
 import { appendAuditEntry } from '../../../store/audit/audit.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { localSigner } from '../../../store/ca/issue.js';
@@ -13,6 +17,7 @@ import {
   type CertifiedCluster,
   certifiedCluster,
 } from '../../../testing/certified-cluster.js';
+import { newCsr } from '../../../testing/fake-node.js';
 import { threeNodeTopology } from '../../../testing/topologies.js';
 import { renewLocalCertificates } from '../certificates/renew-local.js';
 import { revokeCertificatesChange } from './revoke-change.js';
@@ -43,6 +48,28 @@ it('revokes only the named application, and reports each node that does not enfo
   const { missed } = await revoke('app');
   expect(missed.map(({ nodeAddress }) => nodeAddress.name)).toEqual(['n1', 'n2']);
   expect(nodes[0].revoked).toEqual({ etcd: serialsOf(certificate), peer: [] });
+});
+
+it('schedules a restart of every member, and a repeated command keeps only the remaining ones', async () => {
+  const { cluster, state, revoke } = await setUp();
+  await addApplication(cluster, 'app');
+  await revoke('app');
+  expect(await nodesWithRevokedConnections(state)).toEqual(['n0', 'n1', 'n2']);
+  await recordClosedConnections(state, ['n0']);
+  await revoke('app');
+  expect(await nodesWithRevokedConnections(state)).toEqual(['n1', 'n2']);
+});
+
+it.each([
+  ['the same key', true, []],
+  ['a new key', false, ['n0', 'n1', 'n2']],
+])('a certificate that was replaced by one with %s', async (_, keepsKey, restarts) => {
+  const { cluster, state, revoke } = await setUp();
+  const request = await newCsr();
+  const previous = await addApplication(cluster, 'app', request);
+  await addApplication(cluster, 'app', keepsKey ? request : undefined);
+  await revoke(serialsOf(previous)[0]);
+  expect(await nodesWithRevokedConnections(state)).toEqual(restarts);
 });
 
 it.each<[string, string, (world: CertifiedCluster, certificate: string) => Promise<unknown>]>([
@@ -90,6 +117,7 @@ it("replaces the operator's key and revokes all its certificates, even while a m
   expect(key).not.toBe(first.key);
   expect(keyMatches(cert, key)).toBe(true);
   expect(nodes[0].revoked.etcd).toEqual(serialsOf(first.cert + renewed.cert));
+  expect(await nodesWithRevokedConnections(state)).toEqual(['n0', 'n1', 'n2']);
 });
 
 it.each<[string, string, (world: CertifiedCluster, current: string) => unknown]>([

@@ -1,6 +1,6 @@
 /** Implements `coordinator certs revoke`. */
 
-import { serialsOf } from '@etcd-agent/pki';
+import { readCertificate, serialsOf } from '@etcd-agent/pki';
 import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
@@ -12,11 +12,17 @@ import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { probeCluster } from '../../../cluster/members/probe-members.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import {
+  nodesWithRevokedConnections,
+  scheduleRevocationRestart,
+  serialsWithScheduledRestart,
+} from '../../../cluster/revocation/open-connections.js';
+import {
   enforceRevocations,
   runsWithoutCrls,
   syncRevocations,
 } from '../../../cluster/revocation/revocation.js';
 import { crlSigningBlocker } from '../../../cluster/revocation/signed-crls.js';
+import { describeRevocationRestart } from '../../../cluster/specs/plan/pending-restart.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { readIssuedCertificates } from '../../../store/ca/ledger/issued-certificates.js';
 import {
@@ -63,11 +69,12 @@ export function revokeCertificatesChange(
         ...observed,
         areIgnored: observed.cluster.topology.etcd.clientCertificates === 'ignore',
       }),
-    outline: ({ name, serials }, { nodes }) => ({
+    outline: ({ name, serials, restarts }, { nodes }) => ({
       steps: [
         ...(target.kind === 'operator' ? ['issue a new key and certificate for the operator'] : []),
         ...serials.map((serial) => `revoke certificate ${serial} issued to ${name} (irreversible)`),
         `update the revocation lists on ${nodes.join(', ')}`,
+        ...describeRevocationRestart(restarts),
       ],
       nodes,
       before: { which, serials },
@@ -76,10 +83,14 @@ export function revokeCertificatesChange(
         question: `Revoke ${serials.length === 1 ? 'this certificate' : 'these certificates'} issued to ${name}?`,
       },
     }),
-    async execute({ serials, isMonitor }, { cluster, connections }, operation) {
+    async execute({ serials, isMonitor, restarts }, { cluster, connections }, operation) {
       const { state } = cluster;
-      if (target.kind === 'operator') await revokeOperator(cluster, operation);
-      else await operation.step('record the revocation', () => addRevocations(state, { etcd: [...serials] }));
+      if (target.kind === 'operator') await revokeOperator(cluster, restarts, operation);
+      else
+        await operation.step('record the revocation', async () => {
+          await scheduleRevocationRestart(state, restarts, serials);
+          await addRevocations(state, { etcd: [...serials] });
+        });
       const missed = await operation.step('update the revocation lists', () =>
         (isMonitor ? syncRevocations : enforceRevocations)(state, connections.links),
       );
@@ -114,12 +125,13 @@ async function observe(scope: ResourceScope, cluster: Cluster, target: RevokeTar
     cluster,
     connections,
     nodes,
+    scheduled: {
+      nodes: await nodesWithRevokedConnections(state),
+      serials: await serialsWithScheduledRestart(state),
+    },
     outdated: why === undefined ? undefined : { nodes: older, why },
     applications: [
-      ...(await readIssuedCertificates(state)).map(({ name, certificate, revokedAt }) => {
-        const [serial, ...chain] = serialsOf(certificate);
-        return { name, serial: serial!, chain, isRevoked: revokedAt !== undefined };
-      }),
+      ...(await observeApplications(state)),
       ...(await readMonitorCertificates(state, new Date())).map(({ label: name, serial, isRevoked }) => ({
         name,
         serial,
@@ -130,6 +142,20 @@ async function observe(scope: ResourceScope, cluster: Cluster, target: RevokeTar
     ],
     ...(await ownSerials(state, target)),
   };
+}
+
+async function observeApplications(state: StateDir): Promise<RevokeFacts['applications']> {
+  const issued = (await readIssuedCertificates(state)).map(({ name, certificate, revokedAt }) => {
+    const [serial, ...chain] = serialsOf(certificate);
+    const key = readCertificate(certificate).publicKeySha256;
+    return { name, serial: serial!, chain, key, isRevoked: revokedAt !== undefined };
+  });
+  return issued.map(({ key, ...each }, at) => ({
+    ...each,
+    isRenewed: issued
+      .slice(at + 1)
+      .some((later) => later.name === each.name && later.key === key && !later.isRevoked),
+  }));
 }
 
 async function ownSerials(
@@ -155,7 +181,11 @@ async function ownSerials(
  * Replaces the operator's key and revokes the certificates issued for all previous keys. Both changes are written to
  * the state directory atomically.
  */
-async function revokeOperator(cluster: Cluster, operation: AuditedSteps): Promise<void> {
+async function revokeOperator(
+  cluster: Cluster,
+  restarts: readonly string[],
+  operation: AuditedSteps,
+): Promise<void> {
   const draft = cluster.state.draft();
   const previous = await readAdminCredentials(draft);
   await recordCertificates(draft, 'operator', [{ list: 'etcd', pem: previous.cert }]);
@@ -183,5 +213,8 @@ async function revokeOperator(cluster: Cluster, operation: AuditedSteps): Promis
       cause: 'the member does not trust the signing CA yet, or the CA issued an unusable certificate',
       next: `${coordinator()} status`,
     });
-  await operation.step('save the new operator key and record the revocation', () => draft.commit());
+  await operation.step('save the new operator key and record the revocation', async () => {
+    await scheduleRevocationRestart(cluster.state, restarts);
+    await draft.commit();
+  });
 }

@@ -1,6 +1,8 @@
 import { certificateSha256, readCertificate, serialsOf } from '@etcd-agent/pki';
 import { expect, it } from 'vitest';
 import { acceptedAgentCertificates } from '../../../cluster/link/node-records.js';
+import { nodesWithRevokedConnections } from '../../../cluster/revocation/open-connections.js';
+import { remainingAccess } from '../../../cluster/revocation/remaining-access.js';
 import { readLedger, recordCertificates, revokeCertificate } from '../../../store/ca/ledger/ledger.js';
 import { saveRotation } from '../../../store/ca/rotation-record.js';
 import { type CertifiedCluster, certifiedCluster } from '../../../testing/certified-cluster.js';
@@ -8,7 +10,6 @@ import { fakeConnections } from '../../../testing/fake-agents.js';
 import { failingCall } from '../../../testing/fake-node.js';
 import { issueCertificatesForNodes } from '../certificates/issue-node-certificates.js';
 import { renewAgentCertificates } from '../certificates/renew-nodes.js';
-import { remainingAccess } from './plan/plan-revoke-node.js';
 import { revokeNodeChange } from './revoke-node-change.js';
 
 const keyOf = (pem: string) => readCertificate(pem).publicKeySha256;
@@ -20,8 +21,9 @@ it("revokes only the node's previous certificates, pins its new agent key, and r
   down.isAgentDown = true;
   expect(await revoke(world)).toMatchObject({
     missed: [{ nodeAddress: { name: 'n2' } }],
-    keepsAccess: false,
+    unmet: [],
   });
+  expect(await nodesWithRevokedConnections(world.state)).toEqual(['n0', 'n1', 'n2']);
   const { etcd, peer, client } = node.initial.certificates;
   const serials = serialsOf(etcd + peer + client);
   expect(other.revoked).toEqual({ etcd: serials, peer: serials });
@@ -100,20 +102,20 @@ it('reports a certificate that stays valid because another node has its serial n
     { list: 'etcd', pem: world.nodes[0].certificates.etcd },
   ]);
   expect(await revoke(world)).toMatchObject({
-    keepsAccess: true,
-    warnings: [expect.stringContaining('same serial')],
+    unmet: [expect.stringContaining('same serial')],
   });
 });
 
-it.each([false, true])(
-  'warns about adopted certificates, and fails if the topology keeps them (%s)',
-  (keepsAdopted) => {
-    expect(remainingAccess('n0', { adoptedSerials: ['01'], keepsAdopted }, [{ serial: '01' }])).toEqual({
-      keepsAccess: keepsAdopted,
-      warnings: [expect.stringContaining('before its adoption')],
-    });
-  },
-);
+it.each([
+  [false, 'warnings'],
+  [true, 'unmet'],
+])('reports adopted certificates, and fails if their CA is known to be trusted (%s)', (areTrusted, field) => {
+  expect(remainingAccess('n0', { serials: ['01'], areTrusted }, [{ serial: '01' }])).toEqual({
+    unmet: [],
+    warnings: [],
+    [field]: [expect.stringContaining('before its adoption')],
+  });
+});
 
 it('a revoked key is not certified again', async () => {
   const { cluster, state, nodes, links } = await certifiedCluster();

@@ -9,11 +9,14 @@ import {
   ignoreRemovedNodeFailures,
 } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
-import { requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
+import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { type Cluster, nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
+import { scheduleRevocationRestart } from '../../../cluster/revocation/open-connections.js';
+import { type RemainingAccess, remainingAccess } from '../../../cluster/revocation/remaining-access.js';
 import { enforceRevocations } from '../../../cluster/revocation/revocation.js';
+import { describeRevocationRestart } from '../../../cluster/specs/plan/pending-restart.js';
 import { publishSpecs } from '../../../cluster/specs/publish-specs.js';
-import { readAdoptedPki } from '../../../store/ca/adopted.js';
+import { readAdoptedCertificates } from '../../../store/ca/adopted.js';
 import { readLedger } from '../../../store/ca/ledger/ledger.js';
 import { readRotation } from '../../../store/ca/rotation-record.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
@@ -26,17 +29,13 @@ import {
 import { requireCertificatesAccepted } from '../certificates/rehearse-chains.js';
 import { restrictToNodes } from '../certificates/renew-nodes.js';
 import { replaceAgentKey, revokeReplacedKeys } from '../certificates/replace-keys.js';
-import {
-  type NodeRevocationFacts,
-  planNodeRevocation,
-  type RemainingAccess,
-  remainingAccess,
-} from './plan/plan-revoke-node.js';
+import { type NodeRevocationFacts, planNodeRevocation } from './plan/plan-revoke-node.js';
 
 interface Observed extends NodeRevocationFacts {
   readonly cluster: Cluster;
   readonly record: ClusterRecord;
   readonly connections: AgentConnections;
+  readonly members: readonly string[];
 }
 
 interface RevokedNode extends RemainingAccess {
@@ -56,7 +55,7 @@ export function revokeNodeChange(
     duringAdoption: 'refused',
     async observe(scope) {
       const cluster = await openCluster(stateDir);
-      const { state, topology, nodeAddresses } = cluster;
+      const { state, nodeAddresses } = cluster;
       nodeAddressOf(cluster, node, 'certs revoke node/');
       const record = await requireBootstrappedRecord(cluster);
       const connections = ignoreRemovedNodeFailures(await scope.agents(cluster, nodeAddresses), record);
@@ -66,7 +65,6 @@ export function revokeNodeChange(
         'the feature level',
         agentFeatureLevel,
       );
-      const adopted = (await readAdoptedPki(state))?.nodes.find((each) => each.node === node);
       return {
         cluster,
         record,
@@ -74,17 +72,18 @@ export function revokeNodeChange(
         level: answer?.value,
         rotation: await readRotation(state),
         ledger: await readLedger(state),
-        adoptedSerials: [adopted?.etcd, adopted?.peer].flatMap((each) => each?.serials[0] ?? []),
-        keepsAdopted: topology.pki.adopted?.keepCertificates === true,
+        members: desiredNodes(nodeAddresses, record).map(({ name }) => name),
+        adopted: await readAdoptedCertificates(cluster, node),
       };
     },
     plan: (observed) => planNodeRevocation(node, observed),
-    outline: (serials) => ({
+    outline: (serials, { members }) => ({
       steps: [
         `install new server, peer and etcd client keys on ${node}`,
         ...serials.map((serial) => `revoke certificate ${serial} issued to ${node} (irreversible)`),
         'update the revocation lists on all nodes',
         `replace the agent's key on ${node}`,
+        ...describeRevocationRestart(members),
       ],
       nodes: [node],
       before: { which: `node/${node}`, serials },
@@ -98,14 +97,17 @@ export function revokeNodeChange(
         return requireCertificatesAccepted(cluster, issued, links, { running: true });
       }),
     async execute(_, observed, operation) {
-      const { cluster, record, connections } = observed;
+      const { cluster, record, connections, members, adopted } = observed;
       const { state } = cluster;
       const step = <T>(title: string, run: () => Promise<T>) =>
         operation.step(title, () => progress.phase(title, run));
       await step('Replace the etcd keys', () =>
         installCertificatesSequentially(state, issued, connections.links),
       );
-      const skipped = await step('Record the revocation', () => revokeReplacedKeys(state, [node], issued));
+      const skipped = await step('Record the revocation', async () => {
+        await scheduleRevocationRestart(state, members);
+        return revokeReplacedKeys(state, [node], issued);
+      });
       const withoutLists = await step('Update the revocation lists', () =>
         enforceRevocations(state, connections.links),
       );
@@ -114,7 +116,7 @@ export function revokeNodeChange(
         return publishSpecs(cluster, record, connections);
       });
       const missed = new Map([...withoutLists, ...withoutSpec].map((each) => [each.nodeAddress.name, each]));
-      return { missed: [...missed.values()], ...remainingAccess(node, observed, skipped) };
+      return { missed: [...missed.values()], ...remainingAccess(node, adopted, skipped) };
     },
     audit: ({ missed }) => ({ after: { missed: missed.map(({ nodeAddress }) => nodeAddress.name) } }),
   };

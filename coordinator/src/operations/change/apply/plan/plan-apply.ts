@@ -11,6 +11,7 @@ import {
   requireTopologySupport,
 } from '../../../../cluster/agents/plan/require-agents.js';
 import { hasNoSpaceAlarm } from '../../../../cluster/members/plan/member-states.js';
+import { describeRevocationRestart } from '../../../../cluster/specs/plan/pending-restart.js';
 import { isSameEtcdTuning, nodeEtcdTuning } from '../../../../cluster/specs/plan/tuning.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 import { changesMembers } from '../../../../store/topology/changes/change-rules.js';
@@ -173,7 +174,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
 }
 
 /** Returns a human-readable description of each step in the plan. */
-export function describeApplySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] {
+export function describeApplySteps(plan: ApplyPlan, { canary, noRestart }: ApplyRequest): string[] {
   if (plan.kind !== 'live') return plan.kind === 'store' ? ['store the topology'] : [];
   const {
     removeFirst,
@@ -205,6 +206,7 @@ export function describeApplySteps(plan: ApplyPlan, { canary }: ApplyRequest): s
     ...(uploaders.length === 0 ? [] : [`send the S3 credentials to ${uploaders.join(', ')}`]),
     ...(notifiers.length === 0 ? [] : [`send the webhook configuration to ${notifiers.join(', ')}`]),
     ...plan.dropped.map((node) => `revoke the certificates of ${node} (irreversible)`),
+    ...describeRevocationRestart(removeLast.length === 0 || noRestart ? [] : ['the remaining members']),
   ];
 }
 

@@ -62,7 +62,9 @@ export function planRestart(request: RestartRequest, observed: RestartObservatio
     // If the agent cannot report pending changes, assume that a running member needs a restart.
     return pending === undefined ? runs : isRestartPending(pending);
   };
-  const nodes = request.pending ? named.filter(waits) : named;
+  const nodes = request.pending
+    ? named.filter((node) => waits(node) || agents.get(node)!.hasRevokedConnections)
+    : named;
   if (request.reboot) {
     requireCapability(levels, 'reboots', 'a reboot');
     const own = nodeAddresses

@@ -3,8 +3,11 @@
 import { suggestedApplyCommand } from '../../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
+import { refuseHarm, type Warning } from '../../../../base/advice/warning.js';
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
+import { disconnectOverride } from '../../../../cluster/patroni/plan/conflicts.js';
+import { describeRevocationRestart } from '../../../../cluster/specs/plan/pending-restart.js';
 import type { AuthorityName } from '../../../../store/ca/plan/renewal.js';
 import type { RotationStage } from '../../../../store/ca/plan/rotation-stages.js';
 import {
@@ -20,6 +23,8 @@ export interface CaRotationRequest {
   /** The CAs to rotate. An empty list selects every CA that can be rotated. */
   readonly authorities: readonly AuthorityName[];
   readonly stolen: boolean;
+  /** Lets `finish` drop the previous CA although applications depend on it. */
+  readonly disconnectClients?: boolean;
 }
 
 export interface CurrentAuthority {
@@ -87,6 +92,24 @@ export function planCaRotation(request: CaRotationRequest, facts: CaRotationFact
   return { record, stages: rotationStagesFrom(record, stage === 'overlapping' ? 'finishing' : stage) };
 }
 
+/**
+ * Refuses to start `--finish` while applications have only a certificate from the previous CA.
+ *
+ * @param reissue the commands that give them new certificates
+ */
+export function refuseRejectedApplications(
+  { action, disconnectClients = false }: CaRotationRequest,
+  { record }: CaRotationPlan,
+  { names, reissue }: { readonly names: readonly string[]; readonly reissue: readonly string[] },
+): Warning[] {
+  if (action !== 'finish' || rotationStageOf(record) !== 'overlapping' || names.length === 0) return [];
+  const harm = {
+    what: `${names.join(', ')} would be rejected, because only the previous CA has issued certificates to them`,
+    next: [...reissue, `deploy the new files, then: ${rerunCommand()}`].join('\n'),
+  };
+  return [refuseHarm(harm, disconnectOverride(disconnectClients, 'locks them out'))];
+}
+
 export function rotationRollbackBlocker(
   record: RotationRecord,
   { restorable }: Pick<CaRotationFacts, 'restorable'>,
@@ -104,6 +127,15 @@ export function stageRestartsMembers(record: RotationRecord, stage: RotationStag
     ['trusting', 'restarting', 'dropping'].includes(stage) &&
     rotatedAuthorities(record).some((name) => name !== 'agent')
   );
+}
+
+/**
+ * Whether the stages withdraw a credential that etcd accepts, and no stage restarts the members afterward. With
+ * `--stolen`, the operator's key is replaced even if only the agent CA is.
+ */
+export function needsFinalRestart({ record, stages }: CaRotationPlan): boolean {
+  if (rotatedAuthorities(record).every((name) => name === 'agent')) return record.stolen === true;
+  return stages.includes('aborting') || nextRotationAction(record) === 'finish';
 }
 
 /** Returns the monitor certificates that the agents accept now, but will reject after the planned stages. */
@@ -137,7 +169,10 @@ export function describeRotationSteps(
     finishing: `remove the previous CAs (${names}) from ${all}, and delete their keys (irreversible)`,
     aborting: `roll back to the previous CAs (${names}) on ${all}, one at a time, and delete the new ones`,
   };
-  return stages.map((stage) => sentences[stage]);
+  return [
+    ...stages.map((stage) => sentences[stage]),
+    ...describeRevocationRestart(needsFinalRestart({ record, stages }) ? nodes : []),
+  ];
 }
 
 function begin(

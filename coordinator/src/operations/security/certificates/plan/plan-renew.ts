@@ -14,6 +14,8 @@ export interface RenewalRequest {
 
 export interface RenewFacts extends RenewalInputs {
   readonly isBootstrapped: boolean;
+  /** The nodes whose members were removed. New etcd certificates would undo their revocation. */
+  readonly removed?: readonly string[];
   /** The CAs for which the topology specifies a replacement that chains to the same root CA. */
   readonly replaced: readonly AuthorityName[];
   /**
@@ -49,7 +51,10 @@ export function planRenew(
   const mustWait = agents.length > 0 && facts.unready.length > 0;
   return {
     ...plan,
-    members: plan.members.filter(isRequested).filter(isCertified),
+    members: plan.members
+      .filter(isRequested)
+      .filter(isCertified)
+      .filter((node) => !facts.removed?.includes(node)),
     agents: mustWait ? [] : agents,
     agentsWait: mustWait
       ? `${facts.unready.join(', ')} must be reachable and run an up-to-date etcd-agent`

@@ -3,6 +3,7 @@ import { chainToRoot, coversHost, hostProblems, isIssuedBy, splitCertificates } 
 import { nextStep } from '../../../../base/advice/next-step.js';
 import { refusalAdvice, removeSettingAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../../../base/advice/warning.js';
 import { Failure } from '../../../../base/failure.js';
 import type { AdoptedPki } from '../../../../store/ca/adopted.js';
 import type { AddressMove } from '../../../../store/topology/changes/address-moves.js';
@@ -101,15 +102,18 @@ export function newNodeTrustWarnings(
   { pki }: Pick<Topology, 'pki'>,
   adopted: AdoptedPki | undefined,
   nodes: readonly string[],
-): string[] {
+): Warning[] {
   if (
     nodes.length === 0 ||
     !pki.adopted?.keepCertificates ||
     !adopted?.nodes.some(({ needsCaKey }) => needsCaKey)
   )
     return [];
+  // Only the operator knows which CA file the applications have.
   return [
-    `warning: applications that trust only the previous CA will reject ${nodes.join(', ')}, whose server certificate is from the new etcd CA`,
-    String(nextStep(refusalAdvice.newClientFiles().next)),
+    warning(
+      'unknown',
+      `applications that trust only the previous CA will reject ${nodes.join(', ')}, whose server certificate is from the new etcd CA\n${nextStep(refusalAdvice.newClientFiles().next)}`,
+    ),
   ];
 }

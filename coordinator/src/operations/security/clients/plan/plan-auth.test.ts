@@ -109,9 +109,9 @@ const withPatroni = (isPaused: boolean, more: Partial<AuthFacts> = {}) =>
 
 it('refuses to demote a Patroni primary, and has its pause precede its password', () => {
   expect(refusal(withPatroni(false))?.next).toMatch(
-    /^# .*PATRONICTL_CONFIG_FILE.*\npatronictl pause --wait db\n.*set username and password.*\n.*\n.*systemctl restart patroni[\s\S]*resume --wait db$/,
+    /^# .*PATRONICTL_CONFIG_FILE.*\npatronictl pause --wait db\n.*set username and password.*\n.*\n.*systemctl restart patroni[\s\S]*resume --wait db\nor: .*--disconnect-clients/,
   );
-  expect(refusal(withPatroni(true))).toBeUndefined();
+  expect(planAuthEnable(withPatroni(false), true).steps).toContain('enable');
 });
 
 it('disabling authentication is never refused, but warns that an older Patroni must lose its password', () => {

@@ -2,19 +2,20 @@
 
 import { minorOf } from '@etcd-agent/etcd';
 import { grantAccessAdvice, refusalAdvice } from '../../../../base/advice/refusals.js';
-import {
-  coordinator,
-  rerunCommand,
-  rerunCommandWithoutDryRun,
-} from '../../../../base/advice/suggested-commands.js';
+import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../../../base/advice/warning.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
 import { runningVersions } from '../../../../cluster/agents/plan/versions.js';
 import type { EtcdAuthState } from '../../../../cluster/auth/auth-state.js';
 import { type AuthTopology, authRisks } from '../../../../cluster/auth/plan/authentication.js';
 import type { ClusterState } from '../../../../cluster/members/plan/member-states.js';
-import { findConflictsOfChange, type PatroniConflict } from '../../../../cluster/patroni/plan/conflicts.js';
+import {
+  findConflictsOfChange,
+  guardPatroniConflicts,
+  type PatroniConflict,
+} from '../../../../cluster/patroni/plan/conflicts.js';
 import type { EtcdSetup, PatroniObservation } from '../../../../cluster/patroni/plan/facts.js';
-import { parsePatroniPrefix, withPatronictlHint } from '../../../../cluster/patroni/plan/patronictl.js';
+import { parsePatroniPrefix } from '../../../../cluster/patroni/plan/patronictl.js';
 import { disruptionBlockers } from '../../../rolling/plan/next-member.js';
 import { type ClientApplication, describeLockedOutClient, findLockedOutClients } from './access.js';
 
@@ -45,21 +46,19 @@ export type AuthStep = keyof typeof authStepDescriptions;
 
 export interface AuthPlan {
   readonly steps: readonly AuthStep[];
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
   readonly patroniConflicts?: readonly PatroniConflict[];
 }
 
 export function planAuthDisable({ access, unconfirmed, patroni }: AuthFacts): AuthPlan {
-  if (access.enabled)
-    return {
-      steps: ['disable', 'confirm'],
-      warnings: [],
-      patroniConflicts: conflictsOf(patroni, 'enabled', 'disabled'),
-    };
-  return { steps: unconfirmed ? ['confirm'] : [], warnings: [] };
+  if (!access.enabled) return { steps: unconfirmed ? ['confirm'] : [], warnings: [] };
+  const patroniConflicts = conflictsOf(patroni, 'enabled', 'disabled');
+  // This is the way back for an application that is locked out.
+  const warnings = guardPatroniConflicts(patroniConflicts, 'emergency');
+  return { steps: ['disable', 'confirm'], warnings, patroniConflicts };
 }
 
-export function planAuthEnable(facts: AuthFacts): AuthPlan {
+export function planAuthEnable(facts: AuthFacts, disconnectClients = false): AuthPlan {
   const { access, members, topology, unconfirmed, agents } = facts;
   if (access.enabled) {
     if (unconfirmed) requireUsers(facts);
@@ -84,12 +83,19 @@ export function planAuthEnable(facts: AuthFacts): AuthPlan {
       refusalAdvice.agentsNameless(),
     );
   const patroniConflicts = conflictsOf(facts.patroni, 'disabled', 'enabled');
-  refuseCertainConflict(patroniConflicts);
-  const warnings = [...risks.map(({ why }) => why), ...gatewayWarnings(facts.applications)];
+  const warnings = [
+    // Without authentication, the same clients have at least as much access.
+    ...risks.map(({ why }) => warning('existing', why)),
+    ...gatewayWarnings(facts.applications).map((text) => warning('unknown', text)),
+  ];
   if (clientHosts.length > 0)
     warnings.push(
-      `clients are connected from ${clientHosts.join(', ')}; access was verified only for the applications shown by "certs list"`,
+      warning(
+        'unknown',
+        `clients are connected from ${clientHosts.join(', ')}; access was verified only for the applications shown by "certs list"`,
+      ),
     );
+  warnings.push(...guardPatroniConflicts(patroniConflicts, disconnectClients));
   return { steps: ['addRoot', 'enable', 'confirm'], warnings, patroniConflicts };
 }
 
@@ -102,21 +108,6 @@ function conflictsOf(
   const { search, etcd } = patroni;
   const change = { before: { ...etcd, authentication: from }, after: { ...etcd, authentication: to } };
   return findConflictsOfChange(search, change);
-}
-
-/** Lists the steps of every conflict, because they would be useless after the change. */
-function refuseCertainConflict(conflicts: readonly PatroniConflict[]): void {
-  if (!conflicts.some(({ severity }) => severity === 'blocks')) return;
-  const steps = [
-    ...conflicts.flatMap(({ before }) => before),
-    rerunCommandWithoutDryRun(),
-    ...conflicts.flatMap(({ after }) => after),
-  ];
-  throw refusal(
-    'it would demote a PostgreSQL primary',
-    { next: withPatronictlHint(steps).join('\n') },
-    conflicts.map(({ message }) => message),
-  );
 }
 
 /** Only the operator knows whether these applications use gRPC. */

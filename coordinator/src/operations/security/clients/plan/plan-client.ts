@@ -2,6 +2,7 @@
 import { expiryMsMin, PkiError, parseExpiry, readCertificate } from '@etcd-agent/pki';
 import { nameSchema } from '@etcd-agent/protocol';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../../../base/advice/warning.js';
 import { Failure } from '../../../../base/failure.js';
 import type { IssuedCertificate } from '../../../../store/ca/ledger/issued-certificates.js';
 import type { ClientProgram } from './settings.js';
@@ -83,15 +84,23 @@ export function planClientCertificate(
 export function issuedCertificateWarnings(
   { certificate, expiry }: IssuedCertificate,
   hasSigner: boolean,
-): string[] {
+): Warning[] {
   const { subject, notBefore, notAfter } = readCertificate(certificate);
   const lifetimeMs = notAfter.getTime() - notBefore.getTime();
-  const warnings: string[] = [];
+  const warnings: Warning[] = [];
   if (subject.CN === 'root')
-    warnings.push('the common name root makes this certificate an etcd administrator: no role restricts it');
+    warnings.push(
+      warning(
+        'requested',
+        'the common name root makes this certificate an etcd administrator: no role restricts it',
+      ),
+    );
   if (expiry !== undefined && Math.abs(lifetimeMs - parseExpiry(expiry)) > backdateMsMax)
     warnings.push(
-      `the certificate is valid for ${Math.round(lifetimeMs / 3_600_000)}h instead of --expiry ${expiry}: ${hasSigner ? 'the external CA sets the lifetime' : 'it cannot outlive its CA'}`,
+      warning(
+        'harmless',
+        `the certificate is valid for ${Math.round(lifetimeMs / 3_600_000)}h instead of --expiry ${expiry}: ${hasSigner ? 'the external CA sets the lifetime' : 'it cannot outlive its CA'}`,
+      ),
     );
   return warnings;
 }

@@ -18,7 +18,15 @@ const applications = [
 
 /** Returns the serial numbers, or the exit code if the request is refused. */
 function plan(which: string | undefined, facts: Partial<RevokeFacts> = {}) {
-  const all = { applications, operator: ['0a'], needed: [], nodes: ['n0'], outdated: undefined, ...facts };
+  const all = {
+    applications,
+    operator: ['0a'],
+    needed: [],
+    nodes: ['n0'],
+    outdated: undefined,
+    scheduled: { nodes: [], serials: [] },
+    ...facts,
+  };
   try {
     return planRevoke(which === undefined ? { kind: 'operator' } : { kind: 'application', which }, all)
       .serials;

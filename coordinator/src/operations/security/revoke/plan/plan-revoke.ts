@@ -18,6 +18,8 @@ interface Presented {
   /** The serial numbers of the CAs in this certificate's chain. */
   readonly chain: readonly string[];
   readonly isRevoked: boolean;
+  /** True if a later certificate, which is not revoked, has the same key. */
+  readonly isRenewed?: boolean;
   /** True for a monitor certificate, which the agents check instead of etcd. */
   readonly isMonitor?: boolean;
 }
@@ -29,6 +31,8 @@ export interface RevokeFacts {
   /** The serial numbers of the certificates that must remain valid for the cluster to work. */
   readonly needed: readonly string[];
   readonly nodes: readonly string[];
+  /** The members that still need the restart of an earlier revocation, and the serial numbers that have scheduled one. */
+  readonly scheduled: { readonly nodes: readonly string[]; readonly serials: readonly string[] };
   /** True if etcd does not ask clients for a certificate. */
   readonly areIgnored?: boolean;
   /** Agents that are too old to accept a revocation list from this state directory. */
@@ -39,6 +43,8 @@ export interface RevokePlan {
   readonly name: string;
   readonly serials: readonly string[];
   readonly isMonitor?: true;
+  /** The members that must restart to close the certificates' open connections. */
+  readonly restarts: readonly string[];
 }
 
 export function planRevoke(target: RevokeTarget, facts: RevokeFacts): RevokePlan {
@@ -77,7 +83,16 @@ export function planRevoke(target: RevokeTarget, facts: RevokeFacts): RevokePlan
       what: `revocation requires a newer etcd-agent on ${outdated.nodes.join(', ')}: ${outdated.why}`,
       ...refusalAdvice.agentsTooOld(),
     });
-  return isMonitor ? { ...plan, isMonitor } : plan;
+  // The agents close a monitor's connections themselves.
+  if (isMonitor) return { ...plan, isMonitor, restarts: [] };
+  return { ...plan, restarts: target.kind === 'operator' ? facts.nodes : restartsFor(found, facts) };
+}
+
+function restartsFor(found: readonly Presented[], { nodes, scheduled }: RevokeFacts): readonly string[] {
+  // The holder of the key keeps its access, so a restart would withdraw nothing.
+  if (found.every(({ isRenewed }) => isRenewed)) return [];
+  const isRepeated = found.every(({ isRevoked, serial }) => isRevoked && scheduled.serials.includes(serial));
+  return isRepeated ? scheduled.nodes : nodes;
 }
 
 /** Finds certificates by application name or serial number. If the input could be either, the name takes precedence. */
