@@ -22,7 +22,7 @@ export function topologyPage(schema, later) {
       '| Kind | Examples | Notes |',
       '|---|---|---|',
       '| Size | `8GiB`, `8Gi`, `512 MiB`, `1.5MiB`, `8GB` | `GiB` and `Gi` are powers of 1024, and `GB` is a power of 1000. `8G` is ambiguous and is rejected. A plain number is in bytes |',
-      '| Duration | `250ms`, `2.5s`, `1h30m`, `365d`, `6 hours` | The units are `ms`, `s`, `m` (minutes), `h` and `d`. A unit is required unless the table above describes a plain number. A lifetime or retention period whose minutes look like months causes a warning; seconds do not |',
+      '| Duration | `250ms`, `2.5s`, `1h30m`, `365d`, `6 hours` | The units are `ms`, `s`, `m` (minutes), `h` and `d`. A unit is required unless the table above describes a plain number. A lifetime or retention period whose minutes look like months is refused; write it in seconds |',
       '| Number | `1000`, `"1000"`, `1_000`, `"1,000"`, `50%` | `%` is allowed only for a percentage |',
       '| Boolean | `true`, `"true"`, `yes`, `on`, `false`, `no`, `off` | |',
       '| Key or fixed word | `dataDir`, `data-dir`, `watch`, `Watch` | Letter case, dashes and underscores are ignored |',

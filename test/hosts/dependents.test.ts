@@ -46,8 +46,8 @@ function defineTests(lab: Lab): void {
       expect((await lab.expect(2, ...command)).stderr).toMatch(/lab-bound.*lab-requires.*Wants=/s);
   });
 
-  test('the plan of a removal says that the units stay stopped, and a host whose agent would not start is not rebooted', async () => {
-    expect((await lab.expect(2, 'member', 'remove', 'etcd0')).stderr).toContain(
+  test('a removal that would stop the units is refused, and a host whose agent would not start is not rebooted', async () => {
+    expect((await lab.expect(6, 'member', 'remove', 'etcd0', '--yes')).stderr).toContain(
       'removing the member stops lab-',
     );
     await etcd1.must('sh', '-c', 'echo "logLevl: info" >>/etc/etcd-agent/agent.yaml');

@@ -122,7 +122,7 @@ function defineTests(lab: Lab): void {
     await application.waitForWrite(third);
     await wipeIsRepaired(third);
     // The agents and etcd's own gateway are not mistaken for applications.
-    const plan = await succeeds('member', 'remove', 'etcd0', '--dry-run');
+    const plan = await succeeds('member', 'remove', 'etcd0', '--disconnect-clients', '--dry-run');
     expect(plan.match(/\S+(?= is connected to)/g)).toEqual(['192.168.124.2']);
   });
 

@@ -15,6 +15,7 @@ import { dataDir, HostsWorld, type RoundExpectations } from '../worlds/hosts/hos
 import { listedOutages, unseenOutages } from '../worlds/hosts/listed-outages.js';
 import { pollUntilMatches, waitMsMax } from './lab/commands.js';
 import { walDir } from './lab/data-dir.js';
+import { dependentUnitNames } from './lab/dependents.js';
 import { installEtcdctl } from './lab/etcd-packages.js';
 import { distributionOnly, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
@@ -63,13 +64,14 @@ function defineTests(lab: Lab): void {
     writeFileSync(file, topology.replace(/^nodes:\n( .*\n)+/m, `nodes: ${JSON.stringify(nodes)}\n`));
     const install = ['--package', (await agentPackage()).deb, '--ssh-config', sshConfig];
     const args = ['apply', '-f', file, '--converge', '--yes', ...install, ...options];
-    // An upgrade saves its snapshot in the working directory.
-    const { code, stdout, stderr } = await lab.coordinator(args, { cwd: runDir });
+    const { code, stdout, stderr } = await lab.coordinator(args);
     expect(code, stderr + stdout).toBe(0);
   }
 
   async function changeNodes(hosts: readonly LabHost[]): Promise<void> {
     const removed = world.hosts.filter((host) => !hosts.includes(host));
+    for (const host of removed.filter(({ isRunning }) => isRunning))
+      await host.must('systemctl', 'stop', ...dependentUnitNames);
     await converge(hosts, ...removed.flatMap(({ name }) => ['--remove', name]));
     world.hosts = hosts;
   }

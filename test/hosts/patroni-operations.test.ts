@@ -142,7 +142,7 @@ function defineTests(lab: Lab): void {
     expect(await patroniFindings()).toMatchObject([{ result: 'ok' }]);
   });
 
-  test("the guide shows the members, and the plan of a reboot of the primary's host", async () => {
+  test("the guide shows the members, and the refusal to reboot the primary's host", async () => {
     const list = guide.step('patronictl list', { section: 'check-the-result' });
     const members = () => db1.shell(list.text);
     await expect
@@ -150,7 +150,7 @@ function defineTests(lab: Lab): void {
       .toMatch(/Replica \| running \| +1 \| +\d/);
     list.expectOutput(await members(), [/\d+ \|$/]);
     const reboot = guide.step('coordinator restart etcd1 --reboot --dry-run');
-    reboot.expectOutput(await replayShellBlock(operator, reboot.text));
+    reboot.expectOutput(await replayShellBlock(operator, reboot.text, 6));
   });
 
   test('check notes a missing failsafe_mode, without which the other tests run', async () => {

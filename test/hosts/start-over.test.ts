@@ -170,7 +170,9 @@ function defineTests(lab: Lab): void {
     await pollUntilMatches(/trial-/, () => type('sudo coordinator snapshot list'));
     await describeCluster('prod', [first, third, spare]);
     const refused = await type(`sudo ${apply}`, 6);
-    destroyed = await type(printed(refused, /sudo coordinator destroy/), 0, 'trial');
+    // The units that depend on etcd still run.
+    const inUse = await type(printed(refused, /sudo coordinator destroy/), 6);
+    destroyed = await type(printed(inUse, /sudo coordinator destroy --disconnect-clients/), 0, 'trial');
     for (const host of lab.hosts) host.expectsDependents = false;
     await third.shutDown();
     await third.boot();

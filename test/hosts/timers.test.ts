@@ -100,7 +100,7 @@ snapshots: { every: 1h, minFreeBytes: 0 }
   test('the renewal timer renews short-lived certificates, and health checks keep passing', async () => {
     await host.must('systemctl', 'stop', await unit('timer'));
     host.write('/etc/systemd/system/etcd-coordinator-certs.timer.d/often.conf', often);
-    await host.sh(`sed -i 's/^pki: {/& expiry: 8m, caExpiry: 8760h,/' /root/cluster.yaml
+    await host.sh(`sed -i 's/^pki: {/& expiry: 480s, caExpiry: 8760h,/' /root/cluster.yaml
       coordinator apply -f /root/cluster.yaml
       coordinator certs renew
       systemctl daemon-reload

@@ -1,5 +1,6 @@
 /** Backups on an imitation of an SMB share, and restores while that share has failed. The tests run in order. */
-import { chmodSync, existsSync, readdirSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { chmodSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { expectExit } from '../support/expectations.js';
@@ -81,7 +82,10 @@ describe.runIf(canMount && needs('s3'))('an SMB share', { timeout: 600_000 }, ()
     cluster = world.cluster;
     world.settings.keep = 50;
     mount.attach(cluster);
-    for (const path of [cluster.dir, ...cluster.nodes.map((node) => node.dir)]) chmodSync(path, 0o755);
+    for (const node of cluster.nodes) chmodSync(node.dir, 0o755);
+    // A new cluster refuses a share that other users can read, so only etcd's user can reach it at first.
+    execFileSync('chown', ['nobody', cluster.dir]);
+    chmodSync(cluster.dir, 0o700);
     for (const node of cluster.nodes) {
       node.configure({ etcdUser: 'nobody' });
       node.timers += ',diskSampleMs=1000';
@@ -89,10 +93,18 @@ describe.runIf(canMount && needs('s3'))('an SMB share', { timeout: 600_000 }, ()
     dir = join(mount.path, 'etcd');
     file = join(cluster.dir, 'saved.db');
     await world.bootstrap({ continuous: true, dir });
+    execFileSync('chown', ['root', cluster.dir]);
+    chmodSync(cluster.dir, 0o755);
     return () => {
       mount.close();
       return world.close();
     };
+  });
+
+  test('another directory on the share is refused, because other users can read it', async () => {
+    const edited = join(cluster.dir, 'edited.yaml');
+    writeFileSync(edited, readFileSync(cluster.topologyFile, 'utf8').replace(dir, `${dir}2`));
+    expect(await run(6, 'apply', '-f', edited, '--yes')).toContain('would expose all data to other users');
   });
 
   test('stores verified snapshots, and check warns that other users can read them', async () => {

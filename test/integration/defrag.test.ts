@@ -267,7 +267,7 @@ describe(`etcd ${defaultEtcdVersion}`, () => {
     await expectIntact();
     const leftover = `${databaseOf(cluster.node('etcd2'))}.tmp`;
     writeFileSync(leftover, 'leftover');
-    expect(await defrag('etcd2')).toMatchObject([
+    expect(await defrag('etcd2', '--allow-downtime')).toMatchObject([
       { method: 'online', warnings: [expect.stringContaining('the last offline attempt failed')] },
     ]);
     expect(existsSync(leftover)).toBe(false);
@@ -284,18 +284,25 @@ describe(`etcd ${defaultEtcdVersion}`, () => {
     );
     await cluster.must(['apply', '-f', cluster.topologyFile, '--yes', '--no-restart']);
     const pids = cluster.etcdPids();
-    expect(await defrag('etcd0')).toMatchObject([
+    expectExit(
+      await cluster.coordinator(['defrag', 'etcd0', '--yes']),
+      6,
+      'pending changes',
+      '--allow-downtime',
+    );
+    expect(await defrag('etcd0', '--allow-downtime')).toMatchObject([
       { method: 'online', warnings: [expect.stringContaining('pending changes')] },
     ]);
     expect(cluster.etcdPids()).toEqual(pids);
   });
 
-  test('if one agent is stopped, defrag warns that clients will be blocked and defragments every member online', {
+  test('if one agent is stopped, defrag is refused, and --force defragments every member online', {
     tags: 'extended',
   }, async () => {
     await cluster.node('etcd2').terminateAgent();
-    const plan = await cluster.must(['defrag', '--dry-run']);
+    expectExit(await cluster.coordinator(['defrag', '--yes']), 6, 'nothing was changed');
+    const plan = await cluster.must(['defrag', '--force', '--dry-run']);
     expect(plan.stderr).toMatch(/clients of etcd0 pause .* the agent on etcd2 is not responding/);
-    expect((await defrag()).map(({ method }) => method)).toEqual(['online', 'online', 'online']);
+    expect((await defrag('--force')).map(({ method }) => method)).toEqual(['online', 'online', 'online']);
   });
 });

@@ -122,7 +122,7 @@ test('an interrupted destroy blocks apply, is resumed with the same result, and 
   await createAgain(cluster);
 });
 
-test('the plan lists a connected client and a running Patroni before its steps', async () => {
+test('a connected client and a running Patroni are listed, and need --disconnect-clients', async () => {
   const cluster = await runningCluster({ nodes: 1 });
   const lease = (await cluster.etcdctl(['lease', 'grant', '600'])).stdout.split(' ')[1];
   const registration = '{"api_url":"","conn_url":""}';
@@ -132,10 +132,21 @@ test('the plan lists a connected client and a running Patroni before its steps',
   });
   onTestFinished(() => client.kill('SIGKILL'));
   await expect
-    .poll(async () => (await cluster.must(['destroy', '--dry-run'])).stdout, { timeout: 60_000 })
+    .poll(async () => (await cluster.must(['destroy', '--disconnect-clients', '--dry-run'])).stdout, {
+      timeout: 60_000,
+    })
     .toMatch(
       /^warning: 127.0.0.1 is connected to etcd0.*\nwarning: Patroni is running in \/service\/db\/\nDestroy/,
     );
+  expectExit(
+    await cluster.coordinator(destroyArgs),
+    6,
+    'is connected to etcd0',
+    'Patroni is running',
+    /or: .*--disconnect-clients/,
+  );
+  expectExit(await cluster.etcdctl(['get', '/old']), 0);
+  expectExit(await cluster.coordinator([...destroyArgs, '--disconnect-clients']), 0);
 });
 
 test('an unfinished adoption is refused', async () => {

@@ -135,7 +135,7 @@ withAgentsOf('15b0a96f', () => {
 
   test('defrag works offline on the current agent, and online with a warning on the older ones', async () => {
     for (let key = 0; key < 17; key++) expectExit(await put(`/live/${key}`), 0);
-    const { stdout, stderr } = await cluster.must(['-o', 'json', 'defrag']);
+    const { stdout, stderr } = await cluster.must(['-o', 'json', 'defrag', '--force']);
     const methods = JSON.parse(stdout).members.map(
       ({ node, method }: Record<string, string>) => `${node} ${method}`,
     );

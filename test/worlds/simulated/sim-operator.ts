@@ -135,7 +135,7 @@ export class SimOperator {
     return this.#change(() => {
       for (const host of hosts.values()) host.installEtcdVersion(version);
       return this.#complete('upgrade', (context) =>
-        commands.upgradeHandler(context, { ...rollingFlags, snapshot: undefined }),
+        commands.upgradeHandler(context, { ...rollingFlags, snapshot: undefined, disconnectClients: false }),
       );
     });
   }

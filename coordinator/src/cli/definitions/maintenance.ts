@@ -41,6 +41,11 @@ export const maintenanceCommands = {
       nodes: positionalArgument('[nodes...]'),
       pending: flagOption('--pending', 'restart only members with a pending restart, as shown by status'),
       reboot: flagOption('--reboot', 'reboot the hosts, for example to apply OS updates'),
+      allowDowntime: flagOption(
+        '--allow-downtime',
+        "with --reboot, accept Patroni's failover, or an outage of fewer than three members",
+      ),
+      disconnectClients: disconnectClientsFlag,
       ...canaryOptions('restart'),
       dryRun: printOrder,
       yes: yesFlag,
@@ -54,6 +59,7 @@ export const maintenanceCommands = {
     options: {
       ...canaryOptions('upgrade'),
       snapshot: snapshotPathOption,
+      disconnectClients: disconnectClientsFlag,
       dryRun: dryRunFlag('print the upgrade order and any blockers without restarting members'),
       exitCode: flagOption('--exit-code', 'with --dry-run, exit with code 8 if any member needs upgrading'),
       yes: yesFlag,
@@ -231,8 +237,13 @@ export const maintenanceCommands = {
     options: {
       nodes: positionalArgument('[nodes...]'),
       dryRun: printOrder,
-      force: flagOption('--force', 'proceed despite a known bug in this etcd version'),
-      yes: flagOption('-y, --yes', 'skip members that are down; may block writes for several seconds'),
+      force: flagOption('--force', 'proceed despite a known bug in this etcd version, or without an agent'),
+      allowDowntime: flagOption(
+        '--allow-downtime',
+        'accept that the clients of a member that cannot be stopped pause',
+      ),
+      disconnectClients: disconnectClientsFlag,
+      yes: flagOption('-y, --yes', 'skip members that are down'),
     },
     examples: ['defrag --dry-run', 'defrag etcd1'],
   }),

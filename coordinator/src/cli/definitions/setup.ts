@@ -204,7 +204,8 @@ To install without ssh, copy the package to each host and run as root:
     group: 'Set up',
     summary: 'stop the cluster permanently and free its hosts, without deleting any data',
     options: {
-      dryRun: dryRunFlag('list the clients and print the plan without making changes'),
+      disconnectClients: disconnectClientsFlag,
+      dryRun: dryRunFlag('print the plan without making changes'),
       yes: yesWithConfirmFlag,
       confirm: confirmOption,
     },

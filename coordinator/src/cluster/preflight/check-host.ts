@@ -110,14 +110,11 @@ export function checkMemory({ nodeAddress, facts: { memory: found } }: Preflight
   ];
 }
 
-/**
- * Warns if the agent cannot take snapshots. The problem does not block a bootstrap, but without a warning it could go
- * unnoticed until a restore is needed.
- */
-export function checkSnapshotSupport({
-  nodeAddress,
-  facts: { snapshots: found },
-}: PreflightReport): PreflightFinding[] {
+/** Reports an agent that cannot take snapshots, which could go unnoticed until a restore is needed. */
+export function checkSnapshotSupport(
+  { nodeAddress, facts: { snapshots: found } }: PreflightReport,
+  isRequired: boolean,
+): PreflightFinding[] {
   if (found === undefined) return [];
   return [
     found.kind === 'ready'
@@ -130,7 +127,7 @@ export function checkSnapshotSupport({
       : preflightFinding(
           nodeAddress,
           'snapshots',
-          'warn',
+          isRequired ? 'fail' : 'warn',
           `the agent cannot take snapshots: ${found.why}`,
           found,
         ),

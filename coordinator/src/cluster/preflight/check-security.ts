@@ -19,6 +19,7 @@ const statusCommands = {
 export function checkHostSecurity(
   { nodeAddress: node, security: facts }: PreflightReport,
   reports: readonly PreflightReport[],
+  isNewCluster = false,
 ): PreflightFinding[] {
   if (facts === undefined) return [];
   const unreachable = reports
@@ -28,7 +29,9 @@ export function checkHostSecurity(
   return [
     ...(facts.selinux === undefined ? [] : selinux(node, facts.selinux)),
     ...(facts.fapolicyd === undefined ? [] : [fapolicyd(node, facts.fapolicyd)]),
-    ...(facts.firewalld === undefined ? [] : firewalld(node, facts.firewalld.ports, unreachable)),
+    ...(facts.firewalld === undefined
+      ? []
+      : firewalld(node, facts.firewalld.ports, unreachable, isNewCluster)),
     ...(facts.fips === undefined ? [] : [fips(node, facts.fips)]),
     ...facts.errors.map(({ of, why }) =>
       preflightFinding(node, of, 'warn', `cannot be checked: ${why}`, {
@@ -132,6 +135,7 @@ function firewalld(
   node: Node,
   ports: readonly FirewallPort[],
   unreachable: readonly string[],
+  isNewCluster: boolean,
 ): PreflightFinding[] {
   return [...new Set(ports.map(({ zone }) => zone))].map((zone) => {
     const inZone = ports.filter((each) => each.zone === zone);
@@ -147,10 +151,11 @@ function firewalld(
         ? []
         : [`allows ${portList(temporary)} only until the next reload or reboot`]),
     ];
+    const isBlocked = closed.some(({ door }) => unreachable.includes(door));
     return preflightFinding(
       node,
       'firewalld',
-      closed.some(({ door }) => unreachable.includes(door)) ? 'fail' : 'warn',
+      isBlocked || (isNewCluster && temporary.length > 0) ? 'fail' : 'warn',
       `zone ${zone} ${parts.join(' and ')}`,
       zoneClosedAdvice({ node: node.name, zone, ports: wrong.map(({ port }) => port) }),
     );

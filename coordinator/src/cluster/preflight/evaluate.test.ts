@@ -523,3 +523,27 @@ it('a host that maps its own name to 127.0.1.1 has one failure, with the line fo
     })),
   );
 });
+
+it.each([
+  [
+    'cannot take snapshots',
+    { facts: { ...good()[0]!.facts, snapshots: { kind: 'lacking', why: 'no etcdutl' } } },
+  ],
+  [
+    'opens the peer port only until its next reboot',
+    {
+      security: {
+        errors: [],
+        firewalld: { ports: [{ door: 'peer', port: 2380, zone: 'public', state: 'runtimeOnly' }] },
+      },
+    },
+  ],
+])('a host that %s stops a new cluster, but no repair', (_, change) => {
+  const reports = good().map((report, at) => (at === 0 ? { ...report, ...change } : report));
+  const results = (isNewCluster: boolean) =>
+    evaluatePreflight(reports as PreflightReport[], undefined, { isNewCluster })
+      .map(({ result }) => result)
+      .filter((result) => result !== 'ok');
+  expect(results(true)).toEqual(['fail']);
+  expect(results(false)).toEqual(['warn']);
+});

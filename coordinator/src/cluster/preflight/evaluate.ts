@@ -30,14 +30,21 @@ import {
   preflightFinding,
 } from './findings.js';
 
-/**
- * Returns the results of all preflight checks. The etcd binary is not checked on the nodes in `toInstall`, because
- * bootstrap will install etcd there.
- */
+interface PreflightOptions {
+  /** The etcd binary is not checked on these nodes, because bootstrap will install etcd there. */
+  readonly toInstall?: ReadonlyMap<string, string>;
+  /**
+   * True for a cluster that has never served. A problem that would later cost its quorum or its backups is then a
+   * failure. Otherwise it is a warning, so that it delays no repair.
+   */
+  readonly isNewCluster?: boolean;
+}
+
+/** Returns the results of all preflight checks. */
 export function evaluatePreflight(
   reports: readonly PreflightReport[],
   expected: PreflightExpectation | undefined,
-  toInstall: ReadonlyMap<string, string> = new Map(),
+  { toInstall = new Map(), isNewCluster = false }: PreflightOptions = {},
 ): PreflightFinding[] {
   const stays = reports.filter(({ nodeAddress }) => !toInstall.has(nodeAddress.name));
   return reports.flatMap((report) => [
@@ -69,10 +76,10 @@ export function evaluatePreflight(
     ...checkDisk(report),
     ...(report.wal ?? []),
     ...checkMemory(report),
-    ...checkHostSecurity(report, reports),
+    ...checkHostSecurity(report, reports, isNewCluster),
     // Skip the snapshot check if bootstrap has yet to install etcd. The check needs the restore tool that ships with
     // etcd.
-    ...(stays.includes(report) ? checkSnapshotSupport(report) : []),
+    ...(stays.includes(report) ? checkSnapshotSupport(report, isNewCluster) : []),
     ...checkReachability(report, reports),
     ...(hasOwnNameProblem(report, reports) ? [] : [checkSourceAddress(report)]),
   ]);

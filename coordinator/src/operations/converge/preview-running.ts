@@ -170,7 +170,11 @@ export async function previewRunningCluster(
       ...rehearsed,
       ...warnings,
       ...(stopsEtcd
-        ? dependentUnitWarnings(await queryDependentUnits(observed.connections.links), removed)
+        ? dependentUnitWarnings(
+            await queryDependentUnits(observed.connections.links),
+            removed,
+            request.disconnectClients,
+          )
         : []),
       ...observed.clientNotes,
       ...(observed.revocationNotes ?? []),

@@ -22,9 +22,12 @@ import { withoutNodes } from '../rolling/plan/next-member.js';
 import type { PlannedUpgrade } from './plan/plan-stages.js';
 import type { ConvergeRequest } from './request.js';
 
-export function convergeUpgradeChange(context: CommandContext, { canary, resume }: ConvergeRequest) {
+export function convergeUpgradeChange(
+  context: CommandContext,
+  { canary, disconnectClients, resume }: ConvergeRequest,
+) {
   const snapshot = { file: undefined, from: undefined };
-  return upgradeChange(context, { canary, snapshot, resume });
+  return upgradeChange(context, { canary, snapshot, disconnectClients, resume });
 }
 
 interface Situation {
@@ -100,12 +103,12 @@ export async function previewUpgrade(
     ...onlyMembers(await readUpgradeFacts(context, { maintenance, connections }, undefined, known), members),
     agentLevels: levels,
   };
-  const plan = planUpgrade(facts, request.canary);
+  const plan = planUpgrade(facts, request.canary, request.disconnectClients);
   if (plan.steps.length === 0) return { warnings: [] };
   const isOnHosts = !request.dryRun || known === undefined;
   if (mayRehearse && isOnHosts)
     warnings.push(...((await convergeUpgradeChange(context, request).rehearse!(plan, facts)) ?? []));
-  else warnings.push(...plan.warnings.map((warning) => `warning: ${warning}`));
+  else warnings.push(...plan.warnings);
   return { upgrade: { kind: 'planned', plan, target: facts.target }, warnings };
 }
 

@@ -1,6 +1,8 @@
 /** Implements `coordinator destroy`, except for its last step. The state directory moves after the audit log is closed. */
+
 import { FileError } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../base/advice/warning.js';
 import type { CommandContext } from '../../base/context.js';
 import { localDisk } from '../../base/local-disk.js';
 import { system } from '../../base/system.js';
@@ -12,14 +14,28 @@ import {
   type NodeOutcome,
   saveDestruction,
 } from '../../store/state/destruction.js';
+import { describeClient } from '../rolling/connected-clients.js';
 import type { AuditedSteps, Change } from '../runner/change.js';
 import { type DestroyObservation, observeDestroy } from './observe-destroy.js';
-import { type DestroyPlan, describeDestroySteps, planDestroy } from './plan/plan-destroy.js';
+import {
+  type DestroyPlan,
+  describeDestroySteps,
+  guardApplications,
+  planDestroy,
+} from './plan/plan-destroy.js';
 
 /** The agent finishes the step of a running repair first, and then waits for etcd to stop. */
 const destroyMsMax = 3 * 60_000;
 
-export function destroyChange(context: CommandContext): Change<DestroyObservation, DestroyPlan, Destruction> {
+export interface GuardedDestroyPlan extends DestroyPlan {
+  /** About the applications that still use the cluster. */
+  readonly warnings: readonly Warning[];
+}
+
+export function destroyChange(
+  context: CommandContext,
+  disconnectClients: boolean,
+): Change<DestroyObservation, GuardedDestroyPlan, Destruction> {
   const { stateDir, progress } = context;
   const newMark = `destroyed-${system.clock
     .now()
@@ -34,7 +50,10 @@ export function destroyChange(context: CommandContext): Change<DestroyObservatio
     // `observeDestroy` refuses it, with other advice.
     duringAdoption: 'allowed',
     observe: (scope) => progress.phase('Inspect the nodes', () => observeDestroy(stateDir, scope, newMark)),
-    plan: ({ nodes, earlier }) => planDestroy(nodes, earlier),
+    plan: ({ nodes, earlier, clients, patroni }) => ({
+      ...planDestroy(nodes, earlier),
+      warnings: guardApplications(clients.map(describeClient), patroni, disconnectClients),
+    }),
     outline: (plan, { cluster: { topology }, mark, recoveryFile }) => ({
       steps: describeDestroySteps(plan, {
         stateDir: movedStatePath(stateDir, mark) === stateDir ? undefined : stateDir,
@@ -42,7 +61,7 @@ export function destroyChange(context: CommandContext): Change<DestroyObservatio
       }),
       nodes: plan.targets,
       removed: plan.targets,
-      resume: `${coordinator()} destroy`,
+      resume: `${coordinator()} destroy${disconnectClients ? ' --disconnect-clients' : ''}`,
       confirmation: {
         name: topology.name,
         question: `This stops ${topology.name} permanently. No data is deleted.`,
@@ -94,7 +113,7 @@ async function execute(
     await save();
     await localDisk.files.move(recoveryFile, destruction.recoveryFile).catch((error: unknown) => {
       if (!(error instanceof FileError)) throw error;
-      terminal.show(`warning: ${error.message}; give the next cluster another --recovery-file`);
+      terminal.show(warning('harmless', `${error.message}; give the next cluster another --recovery-file`));
       destruction.recoveryFile = recoveryFile;
       return save();
     });

@@ -78,13 +78,14 @@ export async function observeDestroy(
     dataDir === null ? [] : [{ node: links[at]!.nodeAddress.name, dataDir }],
   );
   const members = links.filter(({ hello }) => hello.generation > 0);
-  const [nodes, clients, patroni, recoveryFile] = await Promise.all([
+  // This comes first, because the search for Patroni would itself count as a client.
+  const clients = await listConnectedClients(members, nodeAddresses);
+  const [nodes, patroni, recoveryFile] = await Promise.all([
     Promise.all(
       nodeAddresses.map((address) =>
         nodeFacts(cluster, address, results.find(({ nodeAddress }) => nodeAddress === address)!.result),
       ),
     ),
-    listConnectedClients(members, nodeAddresses),
     members.length === 0
       ? { clusters: [], problem: null }
       : searchPatroni({ state, nodeAddresses: members.map(({ nodeAddress }) => nodeAddress) }),

@@ -41,25 +41,26 @@ export async function checkSnapshotDir(
   return [...failures, ...exposed];
 }
 
-/** Returns warnings, or throws Failure if a node could not store backups. */
+/** Throws Failure if a node could not store backups, or if other users could read them. */
 export async function requireUsableSnapshotDir(
   { progress }: Pick<CommandContext, 'progress'>,
   topology: Pick<Topology, 'snapshots'>,
   links: readonly NodeLink[],
-): Promise<Warning[]> {
+): Promise<void> {
   return progress.phase('Test the snapshot directory', async () => {
-    const findings = await checkSnapshotDir(topology, links);
-    const failed = findings.filter(({ result }) => result === 'fail');
-    if (failed.length === 0) return snapshotDirWarnings(findings);
+    const failed = await checkSnapshotDir(topology, links);
+    if (failed.length === 0) return;
+    const isUnusable = failed.some(({ result }) => result === 'fail');
     throw new Failure({
       exit: 'refused',
-      what: 'the new snapshots.dir cannot store backups',
+      what: `the new snapshots.dir ${isUnusable ? 'cannot store backups' : 'would expose all data to other users'}`,
       where: failed.map(({ node, message }) => `${node}: ${message}`),
       next: [...new Set(failed.flatMap(({ next }) => next ?? [])), `then ${rerunAdvice}`].join('\n'),
     });
   });
 }
 
+/** For a node that joins or replaces a member, which a problem with its backups must not delay. */
 export function snapshotDirWarnings(findings: readonly PreflightFinding[]): Warning[] {
   return findings.map(({ node, message, next }) =>
     warning('existing', `${node}: ${[message, next].filter(Boolean).join('; ')}`),

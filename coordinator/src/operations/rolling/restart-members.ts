@@ -10,6 +10,7 @@ import { observeUntil } from '@etcd-agent/platform';
 import { formatDuration, hasCapability } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
+import { warning } from '../../base/advice/warning.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { system } from '../../base/system.js';
@@ -277,7 +278,10 @@ class Rollout {
     const missed = await syncRevocations(this.stored.cluster.state, links, nodes);
     for (const { nodeAddress, failure } of missed)
       this.context.terminal.show(
-        `warning: the revocation lists on ${nodeAddress.name} were not updated: ${failure.parts.what}`,
+        warning(
+          'existing',
+          `the revocation lists on ${nodeAddress.name} were not updated: ${failure.parts.what}`,
+        ),
       );
     return nodes.filter((node) => !missed.some(({ nodeAddress }) => nodeAddress.name === node));
   }
@@ -294,7 +298,10 @@ class Rollout {
     if (this.mayDiverge || !skipsPermissions || listed.length < 2) return;
     this.mayDiverge = true;
     this.context.terminal.show(
-      `warning: ${restartDuringAlarmRisk} if a client sends a forbidden request; their revisions are compared after each restart`,
+      warning(
+        'emergency',
+        `${restartDuringAlarmRisk} if a client sends a forbidden request; their revisions are compared after each restart`,
+      ),
     );
   }
 
@@ -312,7 +319,10 @@ class Rollout {
     if (added.length === 0 || this.hasWarned) return;
     this.hasWarned = true;
     this.context.terminal.show(
-      `warning: etcd raised the NOSPACE alarm and rejects writes, but the data fits the quota; afterward, run: ${coordinator()} alarm disarm NOSPACE`,
+      warning(
+        'existing',
+        `etcd raised the NOSPACE alarm and rejects writes, but the data fits the quota; afterward, run: ${coordinator()} alarm disarm NOSPACE`,
+      ),
     );
   }
 

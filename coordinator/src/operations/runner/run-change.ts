@@ -228,12 +228,15 @@ class Run<O, P, R> implements ResourceScope {
     const isAffected = ({ name }: NodeAddress) => (nodes?.includes(name) ?? true) || removed.includes(name);
     const query = ({ links }: AgentConnections) =>
       queryDependentUnits(links.filter(({ nodeAddress }) => isAffected(nodeAddress)));
-    if (this.connections !== undefined) return dependentUnitWarnings(await query(this.connections), removed);
+    const { disconnectClients } = this.options;
+    if (this.connections !== undefined)
+      return dependentUnitWarnings(await query(this.connections), removed, disconnectClients);
     if ((await this.state.names('nodes')).length === 0) return [];
     const cluster = await readCluster(this.state);
     return dependentUnitWarnings(
       await withAgents(cluster, cluster.nodeAddresses.filter(isAffected), query),
       removed,
+      disconnectClients,
     );
   }
 

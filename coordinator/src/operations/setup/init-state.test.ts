@@ -24,3 +24,14 @@ it('a failed init leaves the directory unlocked and incomplete, and a finished o
   await init();
   await expect(init()).rejects.toThrow('is not an empty directory');
 });
+
+it('refuses a retention of minutes that probably means months, before it creates anything', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'init-state-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, 'c.yaml');
+  writeFileSync(file, `${threeNodeTopology}snapshots: { every: 1m, maxAge: 3m }\n`);
+  await expect(initStateDirectory(silentContext(join(directory, 'state')), file)).rejects.toMatchObject({
+    parts: { where: [expect.stringMatching(/use 91d; for minutes, use 180s$/)] },
+  });
+  expect(existsSync(join(directory, 'state'))).toBe(false);
+});

@@ -1,4 +1,5 @@
 /** Creates a state directory: the CAs, the operator and coordinator certificates, and a copy of the topology. */
+
 import { rerunCommand } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
@@ -6,6 +7,8 @@ import { saveTopology } from '../../cluster/record/cluster-record.js';
 import { appendAuditEntry } from '../../store/audit/audit.js';
 import { createAuthorities } from '../../store/ca/authority.js';
 import { StateDir } from '../../store/state/state-dir.js';
+import { refuseNewHazards } from '../../store/topology/hazards.js';
+import { inspectedClusterId } from '../../store/topology/inspected-cluster.js';
 import type { Topology } from '../../store/topology/read.js';
 import { readTopology } from '../../store/topology/read.js';
 import { checkEtcdFile, storeEtcdFile } from '../install-etcd/etcd-file.js';
@@ -19,6 +22,8 @@ import {
 export async function initStateDirectory({ stateDir, progress, cancellation }: CommandContext, file: string) {
   const reading = readTopology(file);
   const { topology } = reading;
+  // An inspected cluster already runs with its values.
+  if (inspectedClusterId(reading) === undefined) refuseNewHazards(file, topology);
   const { install } = topology.etcd;
   const named = install?.from === 'file' ? await checkEtcdFile(file, install) : undefined;
   const { state, lock } = await StateDir.create(stateDir, 'coordinator init');

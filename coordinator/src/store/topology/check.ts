@@ -1,5 +1,7 @@
 /** Cross-field topology checks that the schema cannot express. This module has no side effects. */
-import type { YamlPath } from '@etcd-agent/strict-yaml';
+import type { YamlPath, YamlProblem } from '@etcd-agent/strict-yaml';
+import { refusalAdvice } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
 import { canonicalAddress, isLoopback } from './addresses.js';
 import { plaintextProblems } from './plaintext.js';
 import type { TopologyFile } from './schema/schema.js';
@@ -28,6 +30,21 @@ export function checkTopology(topology: TopologyFile): TopologyFinding[] {
     ...voterCount(topology),
   ];
   return findings.sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
+}
+
+export function topologyFailure(label: string, problems: readonly YamlProblem[]): Failure {
+  const count = problems.length === 1 ? 'a problem' : `${problems.length} problems`;
+  return new Failure({
+    exit: 'usage',
+    what: `${label} has ${count}`,
+    where: problems.map(({ where, path, message }) => `${where}: ${path === '' ? '' : `${path} `}${message}`),
+    ...refusalAdvice.topologyWrong({ file: label }),
+  });
+}
+
+/** Returns the warnings that predict lost backups or a full database. */
+export function harmfulFindings(topology: TopologyFile): TopologyFinding[] {
+  return [...snapshotsInMember(topology), ...retentionInHours(topology)];
 }
 
 /** A plain number of four or more digits is probably meant as revisions. */

@@ -8,6 +8,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { Failure } from '../../base/failure.js';
 import { formatFailure } from '../../cli/output/format-failure.js';
 import { threeNodeTopology } from '../../testing/topologies.js';
+import { refuseNewHazards } from './hazards.js';
 import { parseTopology, readTopology } from './read.js';
 import { topologyTemplate } from './template.js';
 
@@ -389,4 +390,24 @@ it.each([
 ])('clientCertificates: %s rejects client-cert-auth: %s', (mode, value) => {
   const etcd = `etcd: { clientCertificates: ${mode}, options: { client-cert-auth: ${value} } }\n`;
   expect(problems(threeNodeTopology + etcd).join()).toContain(`contradicts etcd.clientCertificates: ${mode}`);
+});
+
+it.each([
+  ['snapshots: { every: 1m, maxAge: 3m }', 'snapshots: { every: 1m, maxAge: 180s }'],
+  ['pki: { expiry: 12m }', 'pki: { expiry: 720s }'],
+  [
+    'etcd: { autoCompactionMode: periodic, autoCompactionRetention: "25000" }',
+    'etcd: { autoCompactionMode: periodic, autoCompactionRetention: 25000h }',
+  ],
+  [
+    'etcd: { dataDir: /data }\nsnapshots: { every: 1h, dir: /data/member/backups }',
+    'etcd: { dataDir: /data }\nsnapshots: { every: 1h, dir: /backups }',
+  ],
+])('%s is refused unless the cluster already has that value', (doubtful, explicit) => {
+  const topologyWith = (lines: string) => parse(`${threeNodeTopology.split('pki:')[0]}${lines}\n`).topology;
+  const [harmful, intended] = [doubtful, explicit].map(topologyWith);
+  expect(() => refuseNewHazards('cluster.yaml', harmful!)).toThrow('cluster.yaml has a problem');
+  expect(() => refuseNewHazards('cluster.yaml', harmful!, intended)).toThrow('cluster.yaml has a problem');
+  expect(() => refuseNewHazards('cluster.yaml', harmful!, harmful)).not.toThrow();
+  expect(() => refuseNewHazards('cluster.yaml', intended!)).not.toThrow();
 });

@@ -19,12 +19,12 @@ import {
   type YamlPath,
   type YamlProblem,
 } from '@etcd-agent/strict-yaml';
-import { refusalAdvice } from '../../base/advice/refusals.js';
 import { monthsWarning } from '../../base/durations.js';
 import { Failure } from '../../base/failure.js';
 import { inputBytesMax, tooLargeText } from '../../base/input-file.js';
 import { localDisk } from '../../base/local-disk.js';
-import { checkTopology } from './check.js';
+import { checkTopology, topologyFailure } from './check.js';
+import { longDurations } from './hazards.js';
 import { withoutImpliedOptions } from './schema/etcd-options.js';
 import { type CfsslFiles, type OwnCa, type PkiSettings, pkiSettings } from './schema/pki-settings.js';
 import { type TopologyFile, topologySchema } from './schema/schema.js';
@@ -102,16 +102,6 @@ export function parseTopology(text: string, label: string, readNamed: ReadNamed)
   }
   const etcd = withoutImpliedOptions(value.etcd);
   return { topology: { ...value, etcd, pkiSettings: settings.settings }, warnings, sources };
-}
-
-/** The durations that are normally days or more. Minutes are an ordinary value for all others. */
-function longDurations({ snapshots, healing }: TopologyFile, { leaf, ca }: PkiSettings) {
-  return {
-    'pki.expiry': leaf.expiry,
-    'pki.caExpiry': ca.expiry,
-    'snapshots.maxAge': snapshots?.maxAge,
-    'healing.quarantine': healing.quarantine,
-  };
 }
 
 function readCfsslFiles(
@@ -196,14 +186,4 @@ function readBytes(path: string): Buffer {
       { cause: error },
     );
   }
-}
-
-function topologyFailure(label: string, problems: readonly YamlProblem[]): Failure {
-  const count = problems.length === 1 ? 'a problem' : `${problems.length} problems`;
-  return new Failure({
-    exit: 'usage',
-    what: `${label} has ${count}`,
-    where: problems.map(({ where, path, message }) => `${where}: ${path === '' ? '' : `${path} `}${message}`),
-    ...refusalAdvice.topologyWrong({ file: label }),
-  });
 }

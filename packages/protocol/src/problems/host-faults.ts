@@ -83,7 +83,10 @@ export const hostFaults = {
       ...freeDiskSpace(context),
       conditional(
         'to shrink the database before it is copied',
-        commandAction(`${context.coordinator} defrag --yes`, 'may block writes for several seconds'),
+        commandAction(
+          `${context.coordinator} defrag --yes --allow-downtime`,
+          'may block writes for several seconds',
+        ),
       ),
     ],
   },

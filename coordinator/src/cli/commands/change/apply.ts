@@ -52,7 +52,7 @@ export async function applyHandler(
   const outcome = await runChange(
     context,
     applyChange(context, request, async () => reading, resume),
-    { dryRun, yes, preview: (plan, observed) => applyPreview(plan, observed, request) },
+    { dryRun, yes, disconnectClients, preview: (plan, observed) => applyPreview(plan, observed, request) },
   );
   if (outcome.kind === 'declined') throw declinedFailure();
   const { plan, observed } = outcome;

@@ -10,7 +10,7 @@ test('the dry run, the plan and the question of --reboot say that the host reboo
   cluster.keys.set('/service/db/leader', 'pg1');
   cluster.etcd = { isOn: async () => false, users: async () => [], needsPasswords: () => false };
   cluster.node('n1').handlers['dns.resolve'] = () => ({ lookups: [], local: [] });
-  const flags = { nodes: ['n1'], reboot: true } as unknown as CliOptions<'restart'>;
+  const flags = { nodes: ['n1'], reboot: true, allowDowntime: true } as unknown as CliOptions<'restart'>;
   const { document, notes } = await restartHandler(cluster.context, { ...flags, dryRun: true });
   expect(document).toMatchObject({ reboot: true, warnings: [expect.stringContaining('n1 runs pg1')] });
   expect(notes?.join()).toMatch(/^the hosts are rebooted.*n1 runs pg1/);

@@ -2,6 +2,7 @@
 
 import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
+import { warningText } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { upgradeChange } from '../../../operations/change/upgrade/upgrade.js';
@@ -17,7 +18,8 @@ export async function upgradeHandler(
   const change = upgradeChange(context, {
     canary: flags.canary === undefined ? undefined : { node: flags.canary, soakMs: flags.soakMs },
     snapshot: { file: flags.snapshot, from: undefined },
-    resume: `${coordinator()} upgrade${flags.yes ? ' --yes' : ''}`,
+    disconnectClients: flags.disconnectClients,
+    resume: `${coordinator()} upgrade${flags.disconnectClients ? ' --disconnect-clients' : ''}${flags.yes ? ' --yes' : ''}`,
   });
   const { kind, plan, observed, steps, notes } = await runChange(context, change, flags);
   if (kind === 'declined') throw declinedFailure();
@@ -34,7 +36,7 @@ export async function upgradeHandler(
     version,
     members,
     steps,
-    warnings: plan.warnings,
+    warnings: plan.warnings.map(warningText),
   };
   if (from.size === 0)
     return { document, table: `all members run etcd ${version}\n${formatNumberedSteps(steps)}`.trimEnd() };

@@ -17,6 +17,13 @@ it.each([
 
 it('defrag changes no member in a dry run', async () => {
   const cluster = await runningCluster();
-  await defragHandler(cluster.context, { nodes: [], force: false, yes: true, dryRun: true });
+  await defragHandler(cluster.context, {
+    nodes: [],
+    force: false,
+    allowDowntime: false,
+    disconnectClients: false,
+    yes: true,
+    dryRun: true,
+  });
   expect(cluster.history).toEqual([]);
 });

@@ -3,15 +3,13 @@
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
+import { type Warning, warningText } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';
 import { memberSizes } from '../../../cluster/members/plan/member-states.js';
 import { defragChange } from '../../../operations/maintenance/database/defrag.js';
-import {
-  type DefragMethod,
-  defragWarnings,
-} from '../../../operations/maintenance/database/plan/defrag-rules.js';
+import type { DefragMethod } from '../../../operations/maintenance/database/plan/defrag-rules.js';
 import { noSpaceRemedy } from '../../../operations/rolling/plan/disarm-rules.js';
 import { sortLeaderLast, withoutNodes } from '../../../operations/rolling/plan/next-member.js';
 import { runChange } from '../../../operations/runner/run-change.js';
@@ -26,7 +24,7 @@ export async function defragHandler(
   const outcome = await runChange(context, defragChange(context, flags), flags);
   const before = withoutNodes(outcome.observed.state, outcome.plan.skipped);
   if (outcome.kind === 'planned')
-    return planView(outcome.plan.nodes, before.members, outcome.observed.methods, outcome.notes);
+    return planView(outcome.plan, before.members, outcome.observed.methods, outcome.notes);
   const done = outcome.kind === 'done' ? outcome.result : [];
   const remedy = noSpaceRemedy(
     before.members.map((member) => {
@@ -55,13 +53,12 @@ export async function defragHandler(
 }
 
 function planView(
-  nodes: readonly string[],
+  { nodes, warnings }: { readonly nodes: readonly string[]; readonly warnings: readonly Warning[] },
   members: readonly MemberState[],
   methods: ReadonlyMap<string, DefragMethod>,
   notes: readonly string[],
 ): CommandView {
   const order = sortLeaderLast(members, nodes);
-  const warnings = order.flatMap((member) => defragWarnings(member, methods.get(member.node)!));
   return {
     document: {
       kind: 'Defrag',
@@ -69,7 +66,7 @@ function planView(
       order: order.map(({ node }) => node),
       members: memberSizes(members),
       methods: Object.fromEntries(order.map(({ node }) => [node, methods.get(node)!.kind])),
-      warnings,
+      warnings: warnings.map(warningText),
     },
     table: renderTable(
       ['NODE', 'DB SIZE', 'IN USE', 'METHOD', 'LEADER'],
@@ -83,7 +80,7 @@ function planView(
     ),
     notes: [
       'members are defragmented in this order, one at a time',
-      ...warnings.map((warning) => `warning: ${warning}`),
+      ...warnings,
       ...notes,
       nextStep(rerunCommandWithoutDryRun()),
     ],

@@ -1,11 +1,13 @@
 /** Implements `coordinator monitoring export`. */
+
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { warning, warningText } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { CommandView } from '../../../base/view.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
 import { monitoringExportChange } from '../../../operations/maintenance/monitoring/export-change.js';
 import type {
   ExportFileAction,
@@ -35,27 +37,34 @@ export async function monitoringExportHandler(
   const warnings = [
     ...files
       .filter(({ action }) => action === 'edited')
-      .map(({ path }) => `${path} was edited and has been kept; the generated version is ${path}.new`),
-    ...movedAside.map((path) => `an unknown certificate or key was moved to ${path}`),
+      .map(({ path }) =>
+        warning('requested', `${path} was edited and has been kept; the generated version is ${path}.new`),
+      ),
+    ...movedAside.map((path) => warning('harmless', `an unknown certificate or key was moved to ${path}`)),
     ...(monitor.isUsable || monitor.elsewhere === undefined
       ? []
       : [
-          `monitor/${name} was already exported to ${monitor.elsewhere.directory ?? 'another directory'}, and that certificate stays valid. Use --name for a second Prometheus, or revoke it: ${coordinator()} certs revoke ${monitor.elsewhere.serial}`,
-        ]),
-    ...(unnamed.length === 0
-      ? []
-      : [
-          `Prometheus cannot verify ${unnamed.join(', ')} until you renew the agent certificates, which needs no restart: ${coordinator()} certs renew --due`,
+          warning(
+            'existing',
+            `monitor/${name} was already exported to ${monitor.elsewhere.directory ?? 'another directory'}, and that certificate stays valid. Use --name for a second Prometheus, or revoke it: ${coordinator()} certs revoke ${monitor.elsewhere.serial}`,
+          ),
         ]),
     ...(unreachable.length === 0
       ? []
-      : [`cannot check that these agents serve metrics: ${unreachable.join(', ')}`]),
+      : [warning('unknown', `cannot check that these agents serve metrics: ${unreachable.join(', ')}`)]),
   ];
+  const unmet =
+    unnamed.length === 0
+      ? []
+      : [
+          `Prometheus cannot verify ${unnamed.join(', ')} until you renew the agent certificates, which needs no restart: ${coordinator()} certs renew --due`,
+        ];
   const changed = files.some(({ action }) => action === 'created' || action === 'updated');
   const replaced = !monitor.isUsable && monitor.recorded?.isAccepted === true ? monitor.recorded : undefined;
-  return {
+  const view: CommandView = {
     document: {
-      ...{ kind: 'MonitoringExport', cluster: cluster.topology.name, directory, changed, files, warnings },
+      ...{ kind: 'MonitoringExport', cluster: cluster.topology.name, directory, changed, files },
+      warnings: [...unmet, ...warnings.map(warningText)],
       certificate: { name: `monitor/${name}`, serial, notAfter: notAfter.toISOString() },
     },
     table: renderTable(
@@ -63,7 +72,7 @@ export async function monitoringExportHandler(
       files.map(({ path, action }) => [path, action]),
     ),
     notes: [
-      ...warnings.map((warning) => `warning: ${warning}`),
+      ...warnings,
       `the certificate monitor/${name} is valid until ${notAfter.toISOString().slice(0, 10)}`,
       ...(previous === undefined ? firstSteps(directory, options) : []),
       ...(previous !== undefined && changed
@@ -74,6 +83,7 @@ export async function monitoringExportHandler(
         : [`then: ${coordinator()} certs revoke ${replaced.serial}   # the previous certificate`]),
     ],
   };
+  return withUnmet(view, unmet);
 }
 
 function firstSteps(directory: string, { path = '.', docsUrl }: MonitoringExportOptions): string[] {

@@ -3,6 +3,7 @@
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';
@@ -89,7 +90,7 @@ function summary(
     },
     table: [memberTable(rows), '', ...lines].join('\n'),
     notes: [
-      ...findings.map(({ node, check, message }) => `warning: ${node} ${check}: ${message}`),
+      ...findings.map(({ node, check, message }) => warning('existing', `${node} ${check}: ${message}`)),
       nextStep(`eval "$(${coordinator()} env)"; etcdctl member list`),
       `      ${coordinator()} status`,
     ],

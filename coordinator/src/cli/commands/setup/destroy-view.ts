@@ -5,7 +5,7 @@ import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { coordinatorExecutable } from '../../../base/advice/user-shell.js';
 import { sudoUser } from '../../../base/sudo.js';
-import type { CommandView } from '../../../base/view.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
 import { type Destruction, movedStatePath, type NodeOutcome } from '../../../store/state/destruction.js';
 
 type MovedFiles = DestroyedNode & { readonly node: string; readonly address: string };
@@ -30,13 +30,14 @@ export function destroyedView(destruction: Destruction, stateDir: string): Comma
   ];
   // A later run uses the moved state, but a restore needs the directory of the new cluster.
   const restore = state === stateDir ? coordinatorExecutable : coordinator();
+  const retry = `${coordinatorExecutable} --state ${shellQuote(state)} destroy   # once the agent is reachable`;
   const notes: OutputNote[] = [
     ...restoreLines(hosts, restore),
     ...(bucket === null ? [] : bucketLines(bucket, recoveryFile, restore)),
     ...section(`To delete the files permanently, run as root:`, deletion),
-    ...(missed.length === 0 ? [] : missedNotes(missed, state)),
+    ...(missed.length === 0 ? [] : [nextStep(retry)]),
   ];
-  return {
+  const view: CommandView = {
     document: {
       kind: 'Destroy',
       cluster,
@@ -57,9 +58,13 @@ export function destroyedView(destruction: Destruction, stateDir: string): Comma
       `Cluster ${cluster} was destroyed${missed.length === 0 ? '' : `, except on ${missed.join(', ')}`}. No data was deleted.`,
       ...locations,
     ].join('\n'),
-    exit: missed.length === 0 ? 'ok' : 'degraded',
+    exit: 'ok',
     notes,
   };
+  return withUnmet(
+    view,
+    missed.length === 0 ? [] : [`etcd on ${missed.join(', ')} may still serve the old clients`],
+  );
 }
 
 function nodeLines(outcome: NodeOutcome): string[] {
@@ -138,12 +143,5 @@ function bucketLines(bucket: string, recoveryFile: string | null, command: strin
       `${command} rebuild --recovery-file ${file} --credentials-file FILE --package etcd-agent_*.deb`,
     ]),
     'A new cluster with the same name needs another snapshots.s3.prefix in its topology file.',
-  ];
-}
-
-function missedNotes(missed: readonly string[], state: string): OutputNote[] {
-  return [
-    `warning: etcd on ${missed.join(', ')} may still serve the old clients`,
-    nextStep(`${coordinatorExecutable} --state ${shellQuote(state)} destroy   # once the agent is reachable`),
   ];
 }

@@ -1,10 +1,13 @@
 /** `coordinator destroy`: shows what still uses the cluster, destroys it, and reports where its files are. */
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
-import { destroyChange, initialDestruction } from '../../../operations/destroy/destroy-change.js';
+import {
+  destroyChange,
+  type GuardedDestroyPlan,
+  initialDestruction,
+} from '../../../operations/destroy/destroy-change.js';
 import type { DestroyObservation } from '../../../operations/destroy/observe-destroy.js';
-import type { DestroyPlan } from '../../../operations/destroy/plan/plan-destroy.js';
-import { describeClient } from '../../../operations/rolling/connected-clients.js';
 import { declinedFailure, formatNumberedSteps, runChange } from '../../../operations/runner/run-change.js';
 import { isPartlyMoved, moveStateAside } from '../../../store/state/destruction.js';
 import type { CliOptions } from '../../definitions/index.js';
@@ -17,8 +20,8 @@ export async function destroyHandler(
   const { stateDir } = context;
   if (!flags.dryRun && (await isPartlyMoved(stateDir)))
     return destroyedView(await moveStateAside(stateDir), stateDir);
-  const change = destroyChange(context);
-  const preview = (plan: DestroyPlan, observed: DestroyObservation) =>
+  const change = destroyChange(context, flags.disconnectClients);
+  const preview = (plan: GuardedDestroyPlan, observed: DestroyObservation) =>
     planText(plan, observed, change.outline(plan, observed).steps);
   const outcome = await runChange(context, change, { ...flags, preview });
   const { plan, observed, steps } = outcome;
@@ -41,24 +44,18 @@ export async function destroyHandler(
 }
 
 function planText(
-  { targets, others }: DestroyPlan,
-  { cluster: { topology, state }, clients, patroni, missingData }: DestroyObservation,
+  { targets, others, warnings }: GuardedDestroyPlan,
+  { cluster: { topology, state }, missingData }: DestroyObservation,
   steps: readonly string[],
 ): string {
-  const users = [
-    ...clients.map(describeClient),
-    ...patroni.clusters.map(
-      ({ prefix, primary }) =>
-        `Patroni is running in ${prefix}${primary ? `, with the primary ${primary}` : ''}`,
-    ),
-    ...(patroni.problem === null ? [] : [`cannot check for Patroni: ${patroni.problem}`]),
-  ];
   const noUsers = targets.length === 0 ? [] : [`no client was found on ${targets.join(', ')}`];
   return [
-    ...(users.length === 0 ? noUsers : users.map((line) => `warning: ${line}`)),
-    ...missingData.map(
-      ({ node, dataDir }) =>
-        `warning: ${node} has no member in ${dataDir}; if its disk is not mounted, mount it first, or its data stays in the way of a new cluster`,
+    ...(warnings.length === 0 ? noUsers : warnings),
+    ...missingData.map(({ node, dataDir }) =>
+      warning(
+        'unknown',
+        `${node} has no member in ${dataDir}; if its disk is not mounted, mount it first, or its data stays in the way of a new cluster`,
+      ),
     ),
     ...others.flatMap((each) =>
       each.status === 'destroyed' ? [] : [`${each.node} is left unchanged: ${each.why}`],

@@ -4,6 +4,7 @@ import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { initStateDirectory } from '../../../operations/setup/init-state.js';
@@ -22,7 +23,7 @@ export async function initHandler(
     document: { kind: 'Init', cluster: topology.name, state: stateDir, nodes, warnings },
     table: `Cluster ${topology.name} initialized in ${stateDir}: 3 CAs, ${nodes.length} nodes. Back up the state directory: ${coordinator()} backup init --recovery-file FILE`,
     notes: [
-      ...warnings.map(({ where, path, message }) => `warning: ${where}: ${path} ${message}`),
+      ...warnings.map(({ where, path, message }) => warning('requested', `${where}: ${path} ${message}`)),
       ...(inspectedClusterId(reading) === undefined
         ? [
             nextStep(

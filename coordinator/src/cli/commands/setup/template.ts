@@ -3,6 +3,7 @@
 import { nameSchema } from '@etcd-agent/protocol';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator, rerunCommandWithOption } from '../../../base/advice/suggested-commands.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
@@ -46,7 +47,7 @@ export async function templateHandler(
   return templateView(
     text,
     'then',
-    warnings.map(({ path, message }) => `warning: ${path}: ${message}`),
+    warnings.map(({ path, message }) => warning('requested', `${path}: ${message}`)),
   );
 }
 

@@ -2,6 +2,7 @@
 
 import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import type { ReplacedMember } from '../../../operations/change/members/issue-token.js';
@@ -38,7 +39,12 @@ function replacementNotes(node: string, { memberId, isListed, answers }: Replace
       ? `note: ${node} is no longer in the member list and will join as a new member`
       : `note: ${node} will replace member ${memberId} once that member has been unreachable for a while`,
     ...(answers
-      ? [`warning: etcd on ${node} is still responding; the member will not be replaced until it stops`]
+      ? [
+          warning(
+            'existing',
+            `etcd on ${node} is still responding; the member will not be replaced until it stops`,
+          ),
+        ]
       : []),
   ];
 }

@@ -2,7 +2,8 @@
 
 import type { DependentUnitView } from '@etcd-agent/protocol';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
-import { type Warning, warning } from '../../../base/advice/warning.js';
+import { rerunCommand } from '../../../base/advice/suggested-commands.js';
+import { refuseHarm, type Warning, warning } from '../../../base/advice/warning.js';
 
 export interface NodeDependentUnits {
   readonly node: string;
@@ -24,20 +25,34 @@ export function dependentUnitEffects(units: readonly DependentUnitView[]): strin
   ];
 }
 
-/** Returns the warnings for a plan that may stop etcd on these nodes. Nodes with the same units share a line. */
+/**
+ * Returns the warnings for a plan that may stop etcd on these nodes. Nodes with the same units share a line. Throws
+ * Failure if a unit would stop permanently, unless the command has no `--disconnect-clients` option or was given it.
+ */
 export function dependentUnitWarnings(
   dependents: readonly NodeDependentUnits[],
   removed: readonly string[] = [],
+  disconnectClients = true,
 ): Warning[] {
+  const stopped: string[] = [];
   const nodesByEffect = new Map<string, string[]>();
   for (const { node, units } of dependents) {
     const running = units.filter(({ state }) => state === 'running' || state === 'changing');
     if (running.length === 0) continue;
-    const effects = removed.includes(node)
-      ? [`removing the member stops ${unitNames(running)}, which cannot start without it`]
-      : dependentUnitEffects(running);
+    const removal = `removing the member stops ${unitNames(running)}, which cannot start without it`;
+    if (removed.includes(node)) stopped.push(`on ${node}, ${removal}`);
+    const effects = removed.includes(node) ? [removal] : dependentUnitEffects(running);
     for (const effect of effects) nodesByEffect.set(effect, [...(nodesByEffect.get(effect) ?? []), node]);
   }
+  if (stopped.length > 0)
+    refuseHarm(
+      {
+        what: 'applications would stop together with etcd',
+        where: stopped,
+        next: `stop these units, or ${useWantsDirectiveAdvice}\nthen: ${rerunCommand()}`,
+      },
+      { flag: '--disconnect-clients', isGiven: disconnectClients, effect: 'stops them' },
+    );
   const lines = [...nodesByEffect].map(([effect, nodes]) => `on ${nodes.join(', ')}, ${effect}`);
   // The operator's own unit files ask for this, and `systemctl restart etcd` has the same effect.
   return lines.map((line, at) =>

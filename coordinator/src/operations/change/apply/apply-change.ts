@@ -267,10 +267,9 @@ function withSnapshotDirTest(context: CommandContext, change: ApplyChange): Appl
       const staying = connections.links.filter(({ nodeAddress }) =>
         target.nodes.some(({ name }) => name === nodeAddress.name),
       );
-      return requireUsableSnapshotDir(context, target, staying).then(async (warnings) => [
-        ...warnings,
-        ...((await change.rehearse?.(plan, observed)) ?? []),
-      ]);
+      return requireUsableSnapshotDir(context, target, staying).then(
+        async () => (await change.rehearse?.(plan, observed)) ?? [],
+      );
     },
   };
 }

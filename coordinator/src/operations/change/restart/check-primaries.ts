@@ -4,18 +4,24 @@ import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { searchPatroni } from '../../../cluster/patroni/observe-patroni.js';
 import type { MaintenanceContext } from '../../../cluster/record/open-maintenance.js';
-import { failoverWarnings, type RebootedHost } from './plan/failover-warnings.js';
+import type { RebootedHost, RebootFacts } from './plan/reboot-downtime.js';
 
 /** The limit of `dns.resolve`. */
 const namesMax = 64;
 
 /** `links` are the hosts to reboot. The runner reports an incomplete search. */
-export async function checkPatroniPrimaries(
+export async function observeReboots(
   { cluster, nodeAddresses }: MaintenanceContext,
   links: readonly NodeLink[],
-): Promise<string[]> {
+): Promise<RebootFacts> {
   const { clusters } = await searchPatroni({ state: cluster.state, nodeAddresses });
-  if (clusters.length === 0) return [];
+  const memberCount = nodeAddresses.length;
+  if (clusters.length === 0)
+    return {
+      memberCount,
+      clusters,
+      hosts: links.map(({ nodeAddress }) => ({ nodeAddress, report: undefined })),
+    };
   const members = clusters.flatMap(({ members, primary }) =>
     members.map(({ name, hosts }) => ({ hosts, isPrimary: name === primary })),
   );
@@ -31,5 +37,5 @@ export async function checkPatroniPrimaries(
       }),
     ),
   );
-  return failoverWarnings(clusters, hosts);
+  return { memberCount, clusters, hosts };
 }

@@ -1,7 +1,9 @@
 /** Implements `coordinator restart`. */
+
 import { effectiveQuota } from '@etcd-agent/etcd';
 import { localAddresses } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import type { Warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { requireValidAgentConfigs } from '../../../cluster/preflight/check-agent-config.js';
 import { nodeAddressOf } from '../../../cluster/record/open-cluster.js';
@@ -14,7 +16,7 @@ import { observeForRestart } from '../../rolling/observe-restarts.js';
 import { downtimeWarning } from '../../rolling/plan/check-restarts.js';
 import { restartMembers } from '../../rolling/restart-members.js';
 import type { Change } from '../../runner/change.js';
-import { checkPatroniPrimaries } from './check-primaries.js';
+import { observeReboots } from './check-primaries.js';
 import type { RestartObservation, RestartPlan, RestartRequest } from './plan/plan-restart.js';
 import { planRestart } from './plan/plan-restart.js';
 
@@ -23,10 +25,11 @@ export function restartChange(
   request: RestartRequest,
 ): Change<RestartObservation, RestartPlan, void> {
   const { pending, reboot, canary, yes } = request;
+  const overrides = `${request.allowDowntime ? ' --allow-downtime' : ''}${request.disconnectClients ? ' --disconnect-clients' : ''}`;
   const resume = (nodes: readonly string[]) =>
     nodes.length === 0
       ? `${coordinator()} status`
-      : `${coordinator()} restart ${nodes.join(' ')}${pending ? ' --pending' : ''}${reboot ? ' --reboot' : ''}${yes ? ' --yes' : ''}`;
+      : `${coordinator()} restart ${nodes.join(' ')}${pending ? ' --pending' : ''}${reboot ? ' --reboot' : ''}${overrides}${yes ? ' --yes' : ''}`;
   return {
     action: 'restart',
     interruptsMembers: true,
@@ -41,8 +44,12 @@ export function restartChange(
       const connections = await scope.agents(cluster, nodeAddresses);
       if (reboot) await requireValidAgentConfigs(connections, request.nodes);
       const facts = await observeForRestart(maintenance, connections, effectiveQuota(cluster.topology.etcd));
+      const named = connections.links.filter(
+        ({ nodeAddress }) => request.nodes.length === 0 || request.nodes.includes(nodeAddress.name),
+      );
       return {
         ...facts,
+        reboots: reboot ? await observeReboots(maintenance, named) : undefined,
         maintenance,
         connections,
         ownAddresses: localAddresses().map(({ address }) => address),
@@ -60,7 +67,7 @@ export function restartChange(
         nodes,
         resume: resume(nodes),
         confirmation: {
-          question: `${downtimeWarning(nodeAddresses)}${reboot ? 'Reboot' : 'Restart'} ${names} in cluster ${cluster.topology.name}${nodes.length === 1 ? '' : ', one at a time'}?`,
+          question: `${reboot ? 'Reboot' : `${downtimeWarning(nodeAddresses)}Restart`} ${names} in cluster ${cluster.topology.name}${nodes.length === 1 ? '' : ', one at a time'}?`,
         },
       };
     },
@@ -91,7 +98,7 @@ function rehearseRestart(
   context: CommandContext,
   { changed }: RestartPlan,
   { maintenance: { cluster, nodeAddresses }, connections }: RestartObservation,
-): Promise<readonly string[]> | undefined {
+): Promise<readonly Warning[]> | undefined {
   if (changed.length > 0)
     return rehearseTopology(context, { connections, topology: cluster.topology, nodes: changed });
   // A member that restarts during a DNS outage cannot reconnect to its peers.
@@ -103,8 +110,6 @@ async function rehearseReboot(
   context: CommandContext,
   plan: RestartPlan,
   observed: RestartObservation,
-): Promise<readonly string[]> {
-  const warnings = (await rehearseRestart(context, plan, observed)) ?? [];
-  const links = observed.connections.links.filter(({ nodeAddress }) => plan.nodes.includes(nodeAddress.name));
-  return [...warnings, ...(await checkPatroniPrimaries(observed.maintenance, links))];
+): Promise<readonly Warning[]> {
+  return [...((await rehearseRestart(context, plan, observed)) ?? []), ...plan.warnings];
 }

@@ -31,7 +31,7 @@ test.each([
     fakeLink(cluster.nodeAddresses[at]!, { 'node.observe': () => ({ etcd }) as never }),
   );
   await upgradeChange({ stateDir: cluster.state.path } as never, {} as never).execute(
-    { members: [], steps: [{ kind: 'record' }], warnings: [] },
+    { members: [], steps: [{ kind: 'record' }], warnings: [], patroniSteps: [] },
     { connections: fakeConnections(links), target: { version: parseEtcdVersion('3.6.18') } } as never,
     { step: (_name: string, act: () => unknown) => act() } as never,
   );
@@ -44,10 +44,11 @@ describe('an upgrade from etcd 3.5 to 3.6', () => {
   let cluster: RunningCluster;
   let node: RunningNode;
 
-  const upgrade = (yes = true) =>
+  const upgrade = (yes = true, disconnectClients = false) =>
     cluster.run(
       upgradeChange(cluster.context, {
         canary: undefined,
+        disconnectClients,
         snapshot: { file: '/nonexistent/db' } as never,
         resume: 'resume',
       }),
@@ -75,11 +76,13 @@ describe('an upgrade from etcd 3.5 to 3.6', () => {
     vi.spyOn(downgrade, 'disableDowngrade').mockImplementation(logging('cancel downgrade'));
   });
 
-  test('warns about a conflict with Patroni, but proceeds', async () => {
+  test('a conflict with Patroni needs --disconnect-clients', async () => {
     cluster.keys.set('/service/db/members/pg1', patroniRegistration('3.0.2'));
     Object.assign(cluster.etcd, { users: async () => [], needsPasswords: () => false });
     for (const each of cluster.nodes) each.set({ version: '3.6.8', installedVersion: '3.6.9' });
-    const { kind, warnings } = await upgrade();
+    await expect(upgrade()).rejects.toThrow('can demote a PostgreSQL primary');
+    expect(cluster.history).toEqual([]);
+    const { kind, warnings } = await upgrade(true, true);
     expect(kind).toBe('done');
     expect(warnings.join('\n')).toMatch(
       /\(pg1 3.0.2\)[\s\S]*patronictl pause --wait db[\s\S]*only to the root role/,

@@ -36,6 +36,7 @@ import { shortenRaftLogs } from './shorten-raft-logs.js';
 export interface UpgradeRequest {
   readonly canary: Canary | undefined;
   readonly snapshot: TakeSnapshotRequest;
+  readonly disconnectClients: boolean;
   /** The command to resume an interrupted upgrade. */
   readonly resume: string;
 }
@@ -58,7 +59,7 @@ export function upgradeChange(
       return observed;
     },
     plan(observed) {
-      const plan = planUpgrade(observed, request.canary);
+      const plan = planUpgrade(observed, request.canary, request.disconnectClients);
       if (plan.members.length > 0)
         refuseSharedPort(observed.maintenance.nodeAddresses, [observed.target.version.text]);
       return plan;
@@ -86,15 +87,16 @@ export function upgradeChange(
         nodes,
         program: target.sha256,
       });
-      return [...warnings.map((warning) => `warning: ${warning}`), ...rehearsed];
+      return [...warnings, ...rehearsed];
     },
-    async execute({ members, steps }, observed, operation) {
+    async execute({ members, steps, patroniSteps }, observed, operation) {
       const { downgradeTarget, target } = observed;
       // Cancel any downgrade left over from an earlier run. This step is not in the plan, because etcd may leave
       // downgrade mode on its own at any time.
       if (members.length > 0 && downgradeTarget !== undefined && downgradeTarget !== minorOf(target.version))
         await executeStep(context, request, observed, operation, { kind: 'cancelDowngrade' });
       for (const step of steps) await executeStep(context, request, observed, operation, step);
+      for (const step of patroniSteps) context.terminal.show(`now, for Patroni: ${step}`);
     },
   };
 }

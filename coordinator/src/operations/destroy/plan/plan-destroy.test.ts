@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Destruction } from '../../../store/state/destruction.js';
-import { type DestroyNodeFacts, planDestroy } from './plan-destroy.js';
+import { type DestroyNodeFacts, guardApplications, planDestroy } from './plan-destroy.js';
 
 const node = { node: 'n0', address: '10.0.0.1', certificateSha256: 'current' };
 const down = { kind: 'failed', why: 'timeout' } as const;
@@ -39,4 +39,16 @@ it('a host that was un-enrolled just before an interruption keeps its recorded p
 it("a host that presents the cluster's identity is destroyed, whatever an earlier run has recorded", () => {
   const plan = planDestroy([{ ...node, agent: { kind: 'connected' } }], destroyedWith('current'));
   expect(plan).toEqual({ targets: ['n0'], others: [] });
+});
+
+it('a connected client or a running Patroni needs --disconnect-clients, and a failed search does not', () => {
+  const none = { clusters: [], problem: null };
+  const patroni = { clusters: [{ prefix: '/service/db/' }], problem: null } as never;
+  const client = '10.0.0.9 is connected to n0 (1 connection)';
+  expect(() => guardApplications([client], none, false)).toThrow('still use the cluster');
+  expect(() => guardApplications([], patroni, false)).toThrow('still use the cluster');
+  expect(guardApplications([client], patroni, true)).toHaveLength(2);
+  expect(guardApplications([], { ...none, problem: 'no quorum' }, false)).toEqual([
+    'warning: cannot check for Patroni: no quorum',
+  ]);
 });

@@ -1,4 +1,9 @@
 /** Decides which hosts `coordinator destroy` changes, leaves alone or misses. */
+
+import { rerunCommand } from '../../../base/advice/suggested-commands.js';
+import { refuseHarm, type Warning, warning } from '../../../base/advice/warning.js';
+import { disconnectOverride } from '../../../cluster/patroni/plan/conflicts.js';
+import type { PatroniSearch } from '../../../cluster/patroni/plan/facts.js';
 import type { Destruction, NodeOutcome } from '../../../store/state/destruction.js';
 
 export interface DestroyNodeFacts {
@@ -28,6 +33,38 @@ export function planDestroy(
     targets: nodes.filter(isTarget).map(({ node }) => node),
     others: nodes.filter((facts) => !isTarget(facts)).map((facts) => outcomeWithoutAgent(facts, earlier)),
   };
+}
+
+/**
+ * Throws Failure while an application uses the cluster. With `--disconnect-clients`, returns a warning for each.
+ *
+ * @param clients one sentence for each connected client
+ */
+export function guardApplications(
+  clients: readonly string[],
+  { clusters, problem }: PatroniSearch,
+  disconnectClients: boolean,
+): Warning[] {
+  const users = [
+    ...clients,
+    ...clusters.map(
+      ({ prefix, primary }) =>
+        `Patroni is running in ${prefix}${primary ? `, with the primary ${primary}` : ''}`,
+    ),
+  ];
+  if (users.length > 0)
+    refuseHarm(
+      {
+        what: 'applications still use the cluster',
+        where: users,
+        next: `stop them or move them to another cluster, then: ${rerunCommand()}`,
+      },
+      disconnectOverride(disconnectClients, 'disconnects them permanently'),
+    );
+  return [
+    ...users.map((user) => warning('requested', user)),
+    ...(problem === null ? [] : [warning('unknown', `cannot check for Patroni: ${problem}`)]),
+  ];
 }
 
 function outcomeWithoutAgent(

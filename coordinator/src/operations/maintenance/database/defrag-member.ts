@@ -1,9 +1,11 @@
 /** Defragments one member: offline through its agent if the pause would be noticeable, and otherwise online through etcd. */
-import { defragMsMax, EtcdError, isDefragPauseNoticeable } from '@etcd-agent/etcd';
+
+import { defragMsMax, EtcdError } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { dbLoadMsPerByte, formatBytes, ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { warningText } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';
@@ -14,10 +16,11 @@ import type { ClusterState, MemberState } from '../../../cluster/members/plan/me
 import type { AdminCredentials } from '../../../cluster/members/probe-members.js';
 import { operatorName } from '../../../store/audit/operator.js';
 import {
+  type DefragConsent,
   type DefragMethod,
-  defragWarnings,
   freeSpaceBlocker,
-  memberStopBlocker,
+  guardDefragMethod,
+  requiredOnlineMethod,
 } from './plan/defrag-rules.js';
 
 /** How long to ask again while the agent's view of the cluster lags, or while a crashed agent's lock has not expired. */
@@ -52,6 +55,7 @@ export function defragMember(
   { progress, terminal }: CommandContext,
   credentials: AdminCredentials,
   target: DefragTarget,
+  consent: DefragConsent,
 ): Promise<MemberDefragResult> {
   const { member } = target;
   const { node, fileBytes: beforeBytes = 0 } = member;
@@ -60,15 +64,22 @@ export function defragMember(
     const size = formatBytes(beforeBytes);
     note(linkOf(target) === undefined ? size : `checking and defragmenting ${size}`);
     const offline = await tryOffline(target, false);
-    const warnings = defragWarnings(member, offline.method);
-    for (const warning of warnings) terminal.show(`warning: ${warning}`);
+    const warnings = guardDefragMethod(member, offline.method, consent);
+    for (const warning of warnings) terminal.show(warning);
     const afterBytes =
       offline.afterBytes ??
       (await defragOnline(target, credentials, (forMs) =>
         note(`the member will be unresponsive for up to ${Math.ceil(forMs / 1_000)} s`),
       ));
     const ms = Math.round(performance.now() - startedMs);
-    return { node, beforeBytes, afterBytes, ms, method: offline.method.kind, warnings };
+    return {
+      node,
+      beforeBytes,
+      afterBytes,
+      ms,
+      method: offline.method.kind,
+      warnings: warnings.map(warningText),
+    };
   });
 }
 
@@ -77,13 +88,12 @@ async function tryOffline(
   dryRun: boolean,
 ): Promise<{ readonly method: DefragMethod; readonly afterBytes?: number }> {
   const { member, state, links } = target;
-  const link = linkOf(target);
-  const online = (why: string | undefined, hasAgent = link !== undefined) =>
-    ({ method: { kind: 'online', why, hasAgent } }) as const;
-  if (!isDefragPauseNoticeable(member)) return online(undefined);
+  const online = (why: string, hasAgent = true) => ({ method: { kind: 'online', why, hasAgent } }) as const;
   const agents = links.map(({ nodeAddress }) => nodeAddress.name);
-  const blocker = memberStopBlocker(state, member, agents);
-  if (blocker !== undefined || link === undefined) return online(blocker);
+  const required = requiredOnlineMethod(state, member, agents);
+  if (required !== undefined) return { method: required };
+  // A member without an agent requires the online method.
+  const link = linkOf(target)!;
   const timeoutMs =
     checkMsMax + defragMsMax(member) + restartMsMax + (member.fileBytes ?? 0) * dbLoadMsPerByte;
   const response = await observeUntil(

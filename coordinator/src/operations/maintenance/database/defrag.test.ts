@@ -4,7 +4,6 @@ import { beforeEach, expect, it } from 'vitest';
 import { type RunningCluster, runningCluster } from '../../../testing/running-cluster.js';
 import { brokenConnection, type RunningNode } from '../../../testing/running-node.js';
 import { defragChange } from './defrag.js';
-import type { DefragRequest } from './plan/plan-defrag.js';
 
 let cluster: RunningCluster;
 /** The nodes whose agents tolerate an unresponsive etcd. */
@@ -30,9 +29,16 @@ beforeEach(async () => {
     };
 });
 
-function defrag(given: Partial<DefragRequest> = {}, dryRun = false) {
+function defrag(given: Partial<Parameters<typeof defragChange>[1]> = {}, dryRun = false) {
   return cluster.run(
-    defragChange(cluster.context, { nodes: ['n1'], force: false, yes: false, dryRun, ...given }),
+    defragChange(cluster.context, {
+      nodes: ['n1'],
+      force: false,
+      allowDowntime: false,
+      yes: false,
+      dryRun,
+      ...given,
+    }),
     { dryRun },
   );
 }
@@ -48,10 +54,13 @@ it('only a large member is stopped for defragmentation, the leader goes last, an
 it.each<[string, string, Partial<RunningNode>]>([
   ['another member is down', 'n2', { isUp: false }],
   ['another agent is down', 'n2', { isAgentUp: false }],
-])('a large member is not stopped if %s', async (_, node, change) => {
+])('if %s, a large member is not stopped, and its pause needs --allow-downtime', async (_, node, change) => {
   cluster.setAll({ fileBytes: 1e9 });
   cluster.node(node).set(change);
-  await defrag({ yes: true });
+  const { parts } = await defrag({ yes: true }).catch((error) => error);
+  expect(parts).toMatchObject({ exit: 'refused', next: expect.stringContaining('--allow-downtime') });
+  expect(parts.what).toContain('nothing was changed');
+  await defrag({ yes: true, allowDowntime: true });
   expect(cluster.history).toEqual(['defragment n1']);
 });
 
@@ -66,8 +75,29 @@ it.each([
     handlers: { ...handlers, 'defrag.offline': () => ({ kind: 'declined', why: 'busy', isTransient }) },
   });
   cluster.afterSleep = () => node.set({ handlers });
-  await defrag();
+  await defrag({ allowDowntime: true });
   expect(cluster.history).toEqual([effect]);
+});
+
+it('if the agent cannot stop etcd, the member is not paused without --allow-downtime', async () => {
+  cluster.node('n1').fileBytes = 1e9;
+  cluster.node('n1').handlers['defrag.offline'] = () => ({
+    kind: 'declined',
+    why: 'no etcdutl',
+    isTransient: false,
+  });
+  await expect(defrag({ yes: true })).rejects.toThrow('can only be defragmented online');
+  expect([...cluster.history, ...announced]).toEqual([]);
+});
+
+it('a member whose agent cannot check its database needs --force', async () => {
+  cluster.node('n1').fileBytes = 1e9;
+  cluster.node('n1').handlers['defrag.offline'] = () =>
+    Promise.reject<never>(new Fault('unknownMethod', 'defrag.offline'));
+  const { parts } = await defrag({ allowDowntime: true }).catch((error) => error);
+  expect(parts.next).toContain('--force');
+  await defrag({ force: true });
+  expect(cluster.history).toEqual(['defragment n1']);
 });
 
 it.each<[string, () => unknown, string]>([

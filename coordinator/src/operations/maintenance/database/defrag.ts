@@ -2,6 +2,7 @@
 
 import { systemClock } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import type { Warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { connectToAgents } from '../../../cluster/agents/query-agents.js';
 import { queryLatencies } from '../../../cluster/agents/query-latencies.js';
@@ -11,12 +12,18 @@ import { hasNoSpaceAlarm, memberSizes } from '../../../cluster/members/plan/memb
 import { nodeAddressOf } from '../../../cluster/record/open-cluster.js';
 import { type MaintenanceContext, openDatabaseContext } from '../../../cluster/record/open-maintenance.js';
 import { refuseStaleState } from '../../../cluster/specs/publish-specs.js';
-import { withoutNodes } from '../../rolling/plan/next-member.js';
+import { sortLeaderLast, withoutNodes } from '../../rolling/plan/next-member.js';
 import { runRollingChange } from '../../rolling/rolling-change.js';
 import { createMemberConnector } from '../../rolling/transfer-leadership.js';
 import type { Change, ResourceScope } from '../../runner/change.js';
 import { defragMember, type MemberDefragResult, predictDefragMethod } from './defrag-member.js';
-import { type DefragMethod, defragVersionBlockers } from './plan/defrag-rules.js';
+import {
+  type DefragConsent,
+  type DefragMethod,
+  defragVersionBlockers,
+  guardDefragMethod,
+  requiredOnlineMethod,
+} from './plan/defrag-rules.js';
 import type { DefragPlan, DefragRequest } from './plan/plan-defrag.js';
 import { planDefrag } from './plan/plan-defrag.js';
 
@@ -27,15 +34,25 @@ interface Observed extends MaintenanceContext {
   readonly methods: ReadonlyMap<string, DefragMethod>;
 }
 
-type Request = DefragRequest & { readonly dryRun: boolean };
+type Request = DefragRequest & {
+  readonly dryRun: boolean;
+  readonly allowDowntime: boolean;
+  readonly disconnectClients?: boolean;
+};
+
+interface Plan extends DefragPlan {
+  readonly consent: DefragConsent;
+  readonly warnings: readonly Warning[];
+}
 
 export function defragChange(
   context: CommandContext,
   request: Request,
-): Change<Observed, DefragPlan, MemberDefragResult[]> {
-  const { force, yes } = request;
+): Change<Observed, Plan, MemberDefragResult[]> {
+  const { force, allowDowntime, yes } = request;
+  const overrides = `${force ? ' --force' : ''}${allowDowntime ? ' --allow-downtime' : ''}${request.disconnectClients ? ' --disconnect-clients' : ''}`;
   const resume = (nodes: readonly string[]) =>
-    `${coordinator()} defrag ${nodes.join(' ')}${force ? ' --force' : ''}${yes ? ' --yes' : ''}`;
+    `${coordinator()} defrag ${nodes.join(' ')}${overrides}${yes ? ' --yes' : ''}`;
   return {
     action: 'defrag',
     interruptsMembers: true,
@@ -45,7 +62,7 @@ export function defragChange(
     duringAdoption: 'onceTaken',
     endsOutage: ({ state }) => hasNoSpaceAlarm(state),
     observe: (scope) => observeNodes(context, request, scope),
-    plan({ state, connections }) {
+    plan({ state, connections, methods }) {
       const plan = planDefrag(state, request);
       // A member whose agent does not respond is defragmented through etcd. Other errors suggest the wrong host.
       const rejected = connections.failures.find(
@@ -53,7 +70,14 @@ export function defragChange(
           plan.nodes.includes(nodeAddress.name) && failure.parts.exit !== 'unreachable',
       );
       if (rejected !== undefined && !hasNoSpaceAlarm(state)) throw rejected.failure;
-      return plan;
+      const consent = { force, allowDowntime, endsOutage: hasNoSpaceAlarm(state) };
+      const agents = connections.links.map(({ nodeAddress }) => nodeAddress.name);
+      // A real run asks each agent only at its turn, because automatic maintenance may still be running.
+      const warnings = sortLeaderLast(state.members, plan.nodes).flatMap((member) => {
+        const method = methods.get(member.node) ?? requiredOnlineMethod(state, member, agents);
+        return method === undefined ? [] : guardDefragMethod(member, method, consent);
+      });
+      return { ...plan, consent, warnings };
     },
     outline: ({ nodes }, { state }) => ({
       nodes,
@@ -61,7 +85,7 @@ export function defragChange(
       before: { members: memberSizes(state.members) },
       resume: resume(nodes),
     }),
-    async execute({ nodes, skipped }, observed, operation) {
+    async execute({ nodes, skipped, consent }, observed, operation) {
       const done: MemberDefragResult[] = [];
       const { links } = observed.connections;
       let { state } = observed;
@@ -88,7 +112,7 @@ export function defragChange(
             force,
           ),
         changeMember: async (member) => {
-          done.push(await defragMember(context, observed.credentials, { member, state, links }));
+          done.push(await defragMember(context, observed.credentials, { member, state, links }, consent));
         },
       });
       return done;

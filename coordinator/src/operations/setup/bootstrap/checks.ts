@@ -1,5 +1,7 @@
 /** Runs the preflight checks and a rehearsal (a trial run of the etcd settings) before any member starts. */
+
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js';
@@ -11,7 +13,11 @@ import { runPreflight } from '../../../cluster/preflight/run.js';
 import { readUploadConfig } from '../../../cluster/secrets/configure-uploads.js';
 import { readWebhookConfig, webhookSecret } from '../../../cluster/secrets/configure-webhook.js';
 import { checkBackupDestination } from '../../rehearsal/check-destination.js';
-import { checkSnapshotDir, snapshotDirWarnings } from '../../rehearsal/check-snapshot-dir.js';
+import {
+  checkSnapshotDir,
+  requireUsableSnapshotDir,
+  snapshotDirWarnings,
+} from '../../rehearsal/check-snapshot-dir.js';
 import { refuseHarmfulSettings, rehearseTopology } from '../../rehearsal/rehearse.js';
 import type { BootstrapObservation } from './observe-and-plan.js';
 import { desiredNodes, hasMemberData, isEtcdServiceActive } from './plan/bootstrap-facts.js';
@@ -28,7 +34,7 @@ export class BootstrapChecks {
    * Runs the checks that are possible before bootstrap changes anything, and returns any warnings. Skips checks that
    * depend on an earlier step, such as enrolling a node or installing etcd.
    */
-  async runEarlyChecks(steps: readonly BootstrapStep[], observed: BootstrapObservation): Promise<string[]> {
+  async runEarlyChecks(steps: readonly BootstrapStep[], observed: BootstrapObservation): Promise<Warning[]> {
     const [first] = steps;
     if (first?.kind === 'preflight') await this.preflight(first.nodes, observed);
     const unready = steps.flatMap((step) =>
@@ -38,7 +44,7 @@ export class BootstrapChecks {
   }
 
   /** Checks the webhook, the S3 destination and the snapshot directory, and returns any warnings. */
-  async destination(observed: BootstrapObservation): Promise<string[]> {
+  async destination(observed: BootstrapObservation): Promise<Warning[]> {
     return [
       ...(await this.webhook(observed)),
       ...(await this.bucket(observed)),
@@ -46,24 +52,24 @@ export class BootstrapChecks {
     ];
   }
 
-  /** Tests each new node once. A failure is a warning, because a member can serve without backups. */
-  private async snapshotDir({ cluster, links }: BootstrapObservation): Promise<string[]> {
+  /** Tests each new node once. A problem stops a new cluster, but not a rebuild or a change to a running cluster. */
+  private async snapshotDir(observed: BootstrapObservation): Promise<Warning[]> {
+    const { cluster, links } = observed;
     const untested = links.all.filter(
       ({ nodeAddress, hello }) => hello.generation === 0 && !this.snapshotDirTesters.has(nodeAddress.name),
     );
     for (const { nodeAddress } of untested) this.snapshotDirTesters.add(nodeAddress.name);
-    return snapshotDirWarnings(await checkSnapshotDir(cluster.topology, untested));
+    if (untested.length === 0 || cluster.topology.snapshots?.dir === undefined) return [];
+    if (!isNewCluster(observed))
+      return snapshotDirWarnings(await checkSnapshotDir(cluster.topology, untested));
+    await requireUsableSnapshotDir(this.context, cluster.topology, untested);
+    return [];
   }
 
   /** An unusable file stops a new cluster, but not a rebuild or a change to a running cluster. */
-  private async webhook({
-    cluster: { topology },
-    links,
-    record,
-    reset,
-    situation,
-  }: BootstrapObservation): Promise<string[]> {
-    const settings = webhookSecret.settingsOf(topology);
+  private async webhook(observed: BootstrapObservation): Promise<Warning[]> {
+    const { cluster, links } = observed;
+    const settings = webhookSecret.settingsOf(cluster.topology);
     if (settings === undefined) return [];
     requireCapability(
       await agentFeatureLevels({ links: links.all, failures: [] }),
@@ -74,9 +80,8 @@ export class BootstrapChecks {
       await readWebhookConfig(settings);
       return [];
     } catch (error) {
-      const isNew = (record?.completedAt === undefined || reset) && situation.lost === undefined;
-      if (!(error instanceof Failure) || isNew) throw error;
-      return [`warning: new nodes will be unable to notify the webhook: ${error.parts.what}`];
+      if (!(error instanceof Failure) || isNewCluster(observed)) throw error;
+      return [warning('existing', `new nodes will be unable to notify the webhook: ${error.parts.what}`)];
     }
   }
 
@@ -90,7 +95,7 @@ export class BootstrapChecks {
     record,
     reset,
     situation,
-  }: BootstrapObservation): Promise<string[]> {
+  }: BootstrapObservation): Promise<Warning[]> {
     const settings = topology.snapshots?.s3;
     if (settings === undefined) return [];
     const hasClients = record?.completedAt !== undefined && !reset;
@@ -110,18 +115,23 @@ export class BootstrapChecks {
     } catch (error) {
       if (!(error instanceof Failure) || (!hasClients && situation.lost === undefined)) throw error;
       const { what, where = [] } = error.parts;
-      return [`warning: new nodes may be unable to upload snapshots: ${[what, ...where].join('; ')}`];
+      return [
+        warning('existing', `new nodes may be unable to upload snapshots: ${[what, ...where].join('; ')}`),
+      ];
     }
   }
 
   /** Runs the preflight checks on the given nodes. Throws Failure if a check fails. */
   preflight(
     nodes: readonly string[],
-    { cluster, links, record, reset }: BootstrapObservation,
+    observed: BootstrapObservation,
   ): Promise<{ readonly warnings: readonly PreflightFinding[]; readonly etcdVersion: string }> {
+    const { cluster, links, record, reset } = observed;
     return this.context.progress.phase(`Check ${nodes.join(', ')}`, async () => {
       const reports = await runPreflight(links.named(nodes), cluster.topology);
-      const findings = evaluatePreflight(reports, reset ? undefined : record);
+      const findings = evaluatePreflight(reports, reset ? undefined : record, {
+        isNewCluster: isNewCluster(observed),
+      });
       const failed = findings.filter(({ result }) => result === 'fail');
       if (failed.length > 0)
         throw new Failure({
@@ -148,7 +158,7 @@ export class BootstrapChecks {
   async rehearse(
     { cluster: { topology }, links, situation }: BootstrapObservation,
     unready: readonly string[] = [],
-  ): Promise<string[]> {
+  ): Promise<Warning[]> {
     const pending = desiredNodes(situation)
       .filter((node) => situation.reset || !(hasMemberData(node) || isEtcdServiceActive(node)))
       .map(({ nodeAddress }) => nodeAddress.name)
@@ -167,4 +177,9 @@ export class BootstrapChecks {
       replacesData: true,
     });
   }
+}
+
+/** Nothing waits for a new cluster, so it may be refused for a problem that must not delay a repair or a rebuild. */
+function isNewCluster({ record, reset, situation }: BootstrapObservation): boolean {
+  return (record?.completedAt === undefined || reset) && situation.lost === undefined;
 }

@@ -95,11 +95,12 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
     const all: PreflightFinding[] = [
       ...agentFindings(diagnosis),
       ...configs.flatMap(({ value }) => value),
-      ...evaluatePreflight(
-        reports,
-        record,
-        new Map(decisions.filter(needsEtcdInstall).map((each) => [each.node, describeInstallDecision(each)])),
-      ).map((each) => storage.find(({ node, check }) => node === each.node && check === each.check) ?? each),
+      ...evaluatePreflight(reports, record, {
+        toInstall: new Map(
+          decisions.filter(needsEtcdInstall).map((each) => [each.node, describeInstallDecision(each)]),
+        ),
+        isNewCluster: record === undefined,
+      }).map((each) => storage.find(({ node, check }) => node === each.node && check === each.check) ?? each),
       ...reports.flatMap((report) => checkLeaseRevocation(report, nodeAddresses.length)),
       ...reports.flatMap((report) => checkCipherSuites(report, topology)),
       ...disks.flatMap(({ value }) => value),

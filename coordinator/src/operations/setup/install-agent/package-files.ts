@@ -6,6 +6,7 @@
 import { basename, resolve } from 'node:path';
 import { linuxFiles, sha256OfFile } from '@etcd-agent/platform';
 import { isLaterBuild } from '@etcd-agent/protocol';
+import { warning } from '../../../base/advice/warning.js';
 import { Failure } from '../../../base/failure.js';
 import { showNotice } from '../../../base/notices.js';
 import { version } from '../../../version.js';
@@ -40,7 +41,10 @@ export async function readPackageFiles(paths: readonly string[]): Promise<readon
   const later = [...newest.values()].find((file) => isLaterBuild(file.version, version));
   if (later !== undefined)
     showNotice(
-      `warning: etcd-agent ${later.version} is newer than this coordinator (${version}), which may reject its responses; upgrade the coordinator first`,
+      warning(
+        'requested',
+        `etcd-agent ${later.version} is newer than this coordinator (${version}), which may reject its responses; upgrade the coordinator first`,
+      ),
     );
   return [...newest.values()];
 }

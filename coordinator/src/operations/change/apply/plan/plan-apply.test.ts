@@ -219,3 +219,9 @@ it('if the coordinator cannot reach members that their agents report as running,
   for (const target of [tuned, moved])
     expect(plan(three, target, { down: all, agent: { isDown: false } })).toMatchObject({ exit: 'refused' });
 });
+
+it('a new retention that is probably meant as revisions is refused, and a stored one blocks no change', () => {
+  const doubtful = topologyOf(3, 'autoCompactionMode: periodic, autoCompactionRetention: "25000"');
+  expect(plan(three, doubtful)).toMatchObject({ exit: 'usage' });
+  expect(plan(doubtful, doubtful)).toMatchObject({ kind: 'live' });
+});

@@ -1,4 +1,5 @@
 /** Validates an edited topology and plans how to apply it. Throws Failure if any part of the change cannot be applied. */
+
 import { checkCompactionSettings, effectiveQuota, parseEtcdVersion } from '@etcd-agent/etcd';
 import { formatDuration, hasCapability } from '@etcd-agent/protocol';
 import { suggestedApplyCommand } from '../../../../base/advice/apply-commands.js';
@@ -20,6 +21,7 @@ import {
   diffTopologies,
   diffTopologiesByNodeName,
 } from '../../../../store/topology/changes/differences.js';
+import { refuseNewHazards } from '../../../../store/topology/hazards.js';
 import { type NodeAddress, nodeAddressesOf } from '../../../../store/topology/node-addresses.js';
 import { etcdTuningOf } from '../../../../store/topology/schema/etcd-settings.js';
 import { checkRestartSafety } from '../../../rolling/plan/check-restarts.js';
@@ -53,6 +55,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
       where,
       ...refusalAdvice.topologyWrong({ file }),
     });
+  refuseNewHazards(file, target, cluster.topology);
   refuseAddedPkiSettings(cluster.topology, target, file);
   if (live === undefined || record === undefined) {
     const changes = diffTopologies(cluster.topology, target);

@@ -4,6 +4,7 @@ import { laggingMembers, type Member, type MemberId, type MemberStatus, quorum }
 import { formatSlowness, highDelayMs, type NodeLatency, sortSlowMembersLast } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
+import { type Warning, warning } from '../../../../base/advice/warning.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
 
 /** A member's state. Only `readMs` depends on the leader. */
@@ -29,7 +30,7 @@ const slowerFactor = 3;
 export interface MoveLeaderPlan {
   readonly from: { readonly node: string; readonly endpoint: string };
   readonly to: { readonly node: string; readonly memberId: MemberId };
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
 }
 
 /** Returns the voters that report the same leader and term, if they are a quorum. Otherwise, the list is empty. */
@@ -93,13 +94,18 @@ export function planMoveLeader(
   return { ...move, warnings: slowTargetWarnings(from.node, to.node, latencies) };
 }
 
-function slowTargetWarnings(from: string, to: string, latencies: readonly NodeLatency[]): string[] {
+function slowTargetWarnings(from: string, to: string, latencies: readonly NodeLatency[]): Warning[] {
   const latencyOf = (node: string) => latencies.find((each) => each.node === node)?.latency;
   const slow = latencyOf(to)?.slow;
-  if (slow) return [`warning: ${formatSlowness(to, slow)}`];
+  if (slow) return [warning('harmless', formatSlowness(to, slow))];
   const delayMs = highDelayMs(to, latencies);
   return delayMs > slowerFactor * (latencyOf(from)?.delayMs ?? 0)
-    ? [`warning: ${to} adds a delay of ${Math.round(delayMs)} ms, so writes may be slower than with ${from}`]
+    ? [
+        warning(
+          'harmless',
+          `${to} adds a delay of ${Math.round(delayMs)} ms, so writes may be slower than with ${from}`,
+        ),
+      ]
     : [];
 }
 

@@ -1,6 +1,8 @@
 /** Selects the members that `coordinator restart` will restart. */
+
 import { effectiveQuota } from '@etcd-agent/etcd';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
+import type { Warning } from '../../../../base/advice/warning.js';
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
 import { requireCapability } from '../../../../cluster/agents/plan/require-agents.js';
@@ -10,6 +12,7 @@ import { isRestartPending } from '../../../../cluster/specs/plan/pending-restart
 import type { RestartFacts } from '../../../rolling/plan/check-restarts.js';
 import { checkRestartSafety } from '../../../rolling/plan/check-restarts.js';
 import type { Canary } from '../../../rolling/restart-members.js';
+import { guardRebootDowntime, type RebootFacts } from './reboot-downtime.js';
 
 export interface RestartRequest {
   /** The nodes to restart. An empty list selects all nodes. */
@@ -20,6 +23,8 @@ export interface RestartRequest {
   readonly reboot: boolean;
   readonly canary: Canary | undefined;
   readonly yes: boolean;
+  readonly allowDowntime?: boolean;
+  readonly disconnectClients?: boolean;
 }
 
 export interface RestartObservation extends RestartFacts {
@@ -27,6 +32,8 @@ export interface RestartObservation extends RestartFacts {
   readonly connections: AgentConnections;
   /** The addresses of the coordinator's host. */
   readonly ownAddresses: readonly string[];
+  /** Set for `--reboot`. */
+  readonly reboots: RebootFacts | undefined;
 }
 
 export interface RestartPlan {
@@ -34,6 +41,7 @@ export interface RestartPlan {
   /** The nodes that will start with different settings or a different binary. */
   readonly changed: readonly string[];
   readonly repairs: readonly string[];
+  readonly warnings: readonly Warning[];
 }
 
 export function planRestart(request: RestartRequest, observed: RestartObservation): RestartPlan {
@@ -86,7 +94,11 @@ export function planRestart(request: RestartRequest, observed: RestartObservatio
     quotaBytes: effectiveQuota(cluster.topology.etcd),
     what: 'the members cannot be restarted now',
   });
-  return { nodes, changed, repairs };
+  const { reboots } = observed;
+  if (reboots === undefined) return { nodes, changed, repairs, warnings: [] };
+  const hosts = reboots.hosts.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
+  const warnings = guardRebootDowntime({ ...reboots, hosts }, request.allowDowntime === true);
+  return { nodes, changed, repairs, warnings };
 }
 
 /** Without a quorum, a member that responds is only waiting for the others, and its vote is still needed. */

@@ -2,6 +2,7 @@
  * Validates an upgrade and lists its steps. The plan is based on each member's current version, so rerunning an
  * interrupted upgrade picks up where it left off.
  */
+
 import {
   checkVersionSupport,
   compareVersions,
@@ -13,10 +14,16 @@ import {
 } from '@etcd-agent/etcd';
 import { formatDuration } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { type Warning, warning } from '../../../../base/advice/warning.js';
 import { Failure } from '../../../../base/failure.js';
 import { requireCapability } from '../../../../cluster/agents/plan/require-agents.js';
 import { refuseApparentQuorumLoss } from '../../../../cluster/members/plan/tls-failure.js';
-import { describeConflict, findConflictsOfChange } from '../../../../cluster/patroni/plan/conflicts.js';
+import {
+  findConflictsOfChange,
+  guardPatroniConflicts,
+  type PatroniConflict,
+  stepsAfterChange,
+} from '../../../../cluster/patroni/plan/conflicts.js';
 import { disruptionBlockers } from '../../../rolling/plan/next-member.js';
 import { refuseInsufficientQuota } from '../../../rolling/plan/quota-rules.js';
 import { checkUpgradePreconditions } from './preconditions.js';
@@ -48,11 +55,17 @@ export interface UpgradePlan {
   /** The members that are not at the target version yet. */
   readonly members: readonly MemberUpgradeFacts[];
   readonly steps: readonly UpgradeStep[];
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
+  /** What the operator must do for Patroni afterward. */
+  readonly patroniSteps: readonly string[];
 }
 
 /** Plans the upgrade steps. Throws Failure if any part of the request cannot be carried out. */
-export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): UpgradePlan {
+export function planUpgrade(
+  facts: UpgradeFacts,
+  canary: Canary | undefined,
+  disconnectClients = false,
+): UpgradePlan {
   const { state, target, agentLevels, options } = facts;
   if (canary !== undefined && !facts.members.some(({ node }) => node === canary.node))
     throw new Failure({
@@ -62,7 +75,7 @@ export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): Up
   const members = membersToUpgrade(facts);
   const down = strandedMembers(facts, members);
   if (down.length === 0) requireHealthy(facts);
-  if (members.length === 0) return { members, steps: leftovers(facts), warnings: [] };
+  if (members.length === 0) return { members, steps: leftovers(facts), warnings: [], patroniSteps: [] };
 
   checkUpgradePreconditions(facts);
   refuseInsufficientQuota(state.members, facts.quotaBytes, 'the members cannot be restarted');
@@ -99,8 +112,17 @@ export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): Up
     steps.push({ kind: 'start', nodes: down, irreversible: irreversible && up.length === 0 });
   if (members.some((member) => hasV2Requests(member, target))) steps.push({ kind: 'shortenLogs' });
   if (up.length > 0) steps.push({ kind: 'restart', nodes: up, canary, irreversible });
-  const warnings = [...warningsOf(members, target, hasQuorum), ...patroniWarnings(facts)];
-  return { members, steps: [...steps, { kind: 'record' }], warnings };
+  const conflicts = patroniConflicts(facts);
+  const warnings = [
+    ...warningsOf(members, target, hasQuorum),
+    ...guardPatroniConflicts(conflicts, down.length > 0 ? 'emergency' : disconnectClients),
+  ];
+  return {
+    members,
+    steps: [...steps, { kind: 'record' }],
+    warnings,
+    patroniSteps: stepsAfterChange(conflicts),
+  };
 }
 
 export function isDowngrade(members: UpgradePlan['members'], { version }: UpgradeTarget): boolean {
@@ -195,7 +217,7 @@ function hasV2Requests({ running, v2Requests }: MemberUpgradeFacts, { version }:
   return crossesVersion(running, version, '3.6.0') && v2Requests !== 0;
 }
 
-function patroniWarnings({ patroni, target, members }: UpgradeFacts): string[] {
+function patroniConflicts({ patroni, target, members }: UpgradeFacts): PatroniConflict[] {
   if (patroni === undefined) return [];
   const { search, etcd } = patroni;
   const after = { ...etcd, versions: [target.version], mayBePackaged: target.sha256 === undefined };
@@ -204,25 +226,33 @@ function patroniWarnings({ patroni, target, members }: UpgradeFacts): string[] {
     after,
     stopsMembers: true,
     sendsSigterm: members.length === 1,
-  }).map(describeConflict);
+  });
 }
 
 function warningsOf(
   members: readonly MemberUpgradeFacts[],
   { version }: UpgradeTarget,
   hasQuorum: boolean,
-): string[] {
+): Warning[] {
   const support = checkVersionSupport(version);
-  const warnings = support.kind === 'warn' ? [support.why] : [];
+  const warnings = support.kind === 'warn' ? [warning('requested', support.why)] : [];
   const from34 = members.filter(({ running }) => crossesVersion(running, version, '3.5.0'));
+  // The coordinator's own commands are safe meanwhile, and it cannot know what other clients will send.
   if (from34.some(({ running }) => !isAtLeast(running, '3.4.31')))
     warnings.push(
-      'do not run "etcdctl auth status" until every member runs 3.5: it makes members older than 3.4.31 crash until they are upgraded',
+      warning(
+        'unknown',
+        'do not run "etcdctl auth status" until every member runs 3.5: it makes members older than 3.4.31 crash until they are upgraded',
+      ),
     );
   if (from34.length > 0)
     warnings.push(
-      'do not add users or change passwords until every member runs 3.5: 3.4 and 3.5 would store different passwords',
+      warning(
+        'unknown',
+        'do not add users or change passwords until every member runs 3.5: 3.4 and 3.5 would store different passwords',
+      ),
     );
-  if (!hasQuorum) warnings.push('the cluster has no quorum, so no new snapshot will be saved');
+  if (!hasQuorum)
+    warnings.push(warning('emergency', 'the cluster has no quorum, so no new snapshot will be saved'));
   return warnings;
 }

@@ -1,12 +1,16 @@
 /** Safety checks for defragmentation, in addition to the general checks for taking a member out of service. */
+
 import {
   defragBytesNeeded,
   defragDefect,
+  isDefragPauseNoticeable,
   onlineDefragRisks,
   quorum,
   restartDuringAlarmRisk,
 } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
+import { rerunCommand } from '../../../../base/advice/suggested-commands.js';
+import { refuseHarm, type Warning, warning } from '../../../../base/advice/warning.js';
 import type { ClusterState, MemberState } from '../../../../cluster/members/plan/member-states.js';
 
 /** Blocks defragmentation on etcd versions with a known defect, unless `force` is set. */
@@ -54,14 +58,50 @@ export type DefragMethod =
       readonly hasAgent: boolean;
     };
 
-export function defragWarnings({ node, version = '' }: MemberState, method: DefragMethod): string[] {
+/** Returns the method if the member is known to need online defragmentation. Otherwise, its agent decides. */
+export function requiredOnlineMethod(
+  state: ClusterState,
+  member: MemberState,
+  agents: readonly string[],
+): DefragMethod | undefined {
+  const hasAgent = agents.includes(member.node);
+  if (!isDefragPauseNoticeable(member)) return { kind: 'online', why: undefined, hasAgent };
+  const why = memberStopBlocker(state, member, agents);
+  return why === undefined ? undefined : { kind: 'online', why, hasAgent };
+}
+
+export interface DefragConsent {
+  readonly force: boolean;
+  readonly allowDowntime: boolean;
+  /** NOSPACE already blocks all writes, so a refusal would only prolong the outage. */
+  readonly endsOutage: boolean;
+}
+
+/** Throws Failure if the method would pause clients or skip the agent's precautions without consent. */
+export function guardDefragMethod(
+  { node, version = '' }: MemberState,
+  method: DefragMethod,
+  { force, allowDowntime, endsOutage }: DefragConsent,
+): Warning[] {
   if (method.kind === 'offline' || (method.why === undefined && method.hasAgent)) return [];
   const pause = `clients of ${node} pause during its defragmentation, and short leases can expire, because it cannot be stopped: ${method.why}`;
-  return [
+  const risks = [
     ...(method.why === undefined ? [] : [pause]),
     ...(method.hasAgent ? [] : [uncheckedDatabaseWarning(node)]),
     ...onlineDefragRisks(version, method.hasAgent).map((risk) => `${node}: ${risk}`),
   ];
+  if (endsOutage) return risks.map((risk) => warning('emergency', risk));
+  refuseHarm(
+    {
+      what: `${node} can only be defragmented online`,
+      where: risks,
+      next: `remove the cause (see docs/reference/defragmentation.md), then: ${rerunCommand()}`,
+    },
+    method.hasAgent
+      ? { flag: '--allow-downtime', isGiven: allowDowntime || force, effect: 'accepts the pause' }
+      : { flag: '--force', isGiven: force, effect: 'accepts these risks' },
+  );
+  return risks.map((risk) => warning('requested', risk));
 }
 
 function uncheckedDatabaseWarning(node: string): string {

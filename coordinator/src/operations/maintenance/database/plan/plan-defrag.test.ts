@@ -22,7 +22,7 @@ it('defragmenting the cluster while a member is down requires --yes, and then sk
     refusal({
       next: [
         `${coordinator()} status; once the cluster is healthy: ${rerunCommand()}`,
-        `if the database is too large for a repair to proceed, defragment the healthy members: ${coordinator()} defrag --yes   # may block writes for several seconds`,
+        `if the database is too large for a repair to proceed, defragment the healthy members: ${coordinator()} defrag --yes --allow-downtime   # may block writes for several seconds`,
       ].join('\n'),
     }),
   );

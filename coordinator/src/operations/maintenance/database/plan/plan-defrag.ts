@@ -12,10 +12,7 @@ export interface DefragRequest {
   readonly nodes: readonly string[];
   /** If true, proceed even if the etcd version has a known defragmentation bug. */
   readonly force: boolean;
-  /**
-   * If true, proceed even when some members are down, at the risk of briefly blocking writes. Members that are down are
-   * skipped unless they are listed in `nodes`.
-   */
+  /** If true, members that are down are skipped, unless they are listed in `nodes`. */
   readonly yes: boolean;
 }
 
@@ -47,7 +44,7 @@ export function planDefrag(state: ClusterState, { nodes: named, force, yes }: De
       ? {
           next: [
             `${coordinator()} status; once the cluster is healthy: ${rerunCommand()}`,
-            `if the database is too large for a repair to proceed, defragment the healthy members: ${coordinator()} defrag --yes   # may block writes for several seconds`,
+            `if the database is too large for a repair to proceed, defragment the healthy members: ${coordinator()} defrag --yes --allow-downtime   # may block writes for several seconds`,
           ].join('\n'),
         }
       : refusalAdvice.onlyWhenHealthy()),
