@@ -118,7 +118,6 @@ export async function bootstrapNodes(
   disconnectClients = false,
 ): Promise<void> {
   const outcome = await bootstrap(context, {
-    disconnectClients,
     reset: false,
     timeoutMs: healthyMsMax,
     ...stageRunOptions<BootstrapObservation, unknown>(guard, (_, { cluster, record, reset }) =>
@@ -127,6 +126,7 @@ export async function bootstrapNodes(
         isReset: reset,
       }),
     ),
+    disconnectClients,
   });
   const { findings, notes } = resultOfChange(outcome);
   for (const { node, check, message } of findings)

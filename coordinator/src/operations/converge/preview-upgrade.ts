@@ -3,6 +3,7 @@
 import { stat } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { parseEtcdVersion } from '@etcd-agent/etcd';
+import { warning } from '../../base/advice/warning.js';
 import type { CommandContext } from '../../base/context.js';
 import { requireAnswers } from '../../cluster/agents/optional-query.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
@@ -90,7 +91,9 @@ export async function previewUpgrade(
         ? /^etcd-v(\d+\.\d+\.\d+)-linux/.exec(basename(name))?.[1]
         : await stage(context, { ...observed, etcdFile: file }, connections, sha256));
     if (active == null && request.dryRun)
-      warnings.push(`warning: a dry run does not upload ${name}, so its etcd binary was not tested`);
+      warnings.push(
+        warning('harmless', `a dry run does not upload ${name}, so its etcd binary was not tested`),
+      );
     if (text === undefined) return { upgrade: { kind: 'unknown', nodes: members, file: name }, warnings };
     versions.add(text);
     known = { version: parseEtcdVersion(text)!, sha256 };

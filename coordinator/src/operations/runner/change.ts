@@ -127,10 +127,10 @@ export interface RunChangeOptions<Observed = never, Plan = never> {
   /** The value of `--confirm`. */
   readonly confirm?: string | undefined;
   /**
-   * The value of `--disconnect-clients`. A command that stops serving members must define that option. Without it, the
-   * change counts as a repair, and a conflict with Patroni is only a warning.
+   * The value of `--disconnect-clients`. A command that stops serving members must define that option, because the
+   * runner's refusals print it. Pass `emergency` for a change that no application may block. Defaults to false.
    */
-  readonly disconnectClients?: boolean;
+  readonly disconnectClients?: boolean | 'emergency';
   /** Renders the plan that is shown before the confirmation prompt. Defaults to a numbered list of the steps. */
   readonly preview?: (plan: Plan, observed: Observed) => string;
   /** Set if the change is one stage of a larger plan, which is confirmed and reported by `runStages`. */

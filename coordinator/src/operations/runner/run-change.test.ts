@@ -92,6 +92,30 @@ it('a change that interrupts members is checked for Patroni unless it declares o
   ]);
 });
 
+it('a conflict that blocks refuses a change, unless it has the override, is an emergency or repairs a member', async () => {
+  const conflict = {
+    id: 'abortedRenewal',
+    severity: 'blocks',
+    message: 'at risk',
+    before: [],
+    after: [],
+  } as const;
+  const search = vi.spyOn(patroniModule, 'findConflictsOfStop').mockResolvedValue([conflict]);
+  const isRepair = vi.spyOn(patroniModule, 'isRepair').mockResolvedValue(false);
+  onTestFinished(() => {
+    search.mockRestore();
+    isRepair.mockRestore();
+  });
+  const interrupts = { interruptsMembers: true, affectsDependents: false };
+  await expect(run({ dryRun: true }, interrupts)).rejects.toThrow('can demote');
+  for (const disconnectClients of [true, 'emergency'] as const)
+    expect((await run({ dryRun: true, disconnectClients }, interrupts)).warnings).toContain(
+      'warning: at risk',
+    );
+  isRepair.mockResolvedValue(true);
+  expect((await run({ dryRun: true }, interrupts)).warnings).toContain('warning: at risk');
+});
+
 it('runs the phases in order and audits plan, steps and result', async () => {
   expect(await run(typing('y'))).toMatchObject({ kind: 'done', result: 'result', notes: [] });
   expect(phases.join(' ')).toBe(

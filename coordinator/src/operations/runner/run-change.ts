@@ -228,7 +228,7 @@ class Run<O, P, R> implements ResourceScope {
     const isAffected = ({ name }: NodeAddress) => (nodes?.includes(name) ?? true) || removed.includes(name);
     const query = ({ links }: AgentConnections) =>
       queryDependentUnits(links.filter(({ nodeAddress }) => isAffected(nodeAddress)));
-    const { disconnectClients } = this.options;
+    const disconnectClients = (this.options.disconnectClients ?? false) !== false;
     if (this.connections !== undefined)
       return dependentUnitWarnings(await query(this.connections), removed, disconnectClients);
     if ((await this.state.names('nodes')).length === 0) return [];
@@ -250,7 +250,7 @@ class Run<O, P, R> implements ResourceScope {
     conflicts: readonly PatroniConflict[],
     { nodes }: ChangeOutline,
   ): Promise<Warning[]> {
-    const { disconnectClients = 'emergency' } = this.options;
+    const { disconnectClients = false } = this.options;
     const isRefusable =
       disconnectClients === false && conflicts.some(({ severity }) => severity === 'blocks');
     const isEmergency = isRefusable && (await isRepair(this.state, nodes));

@@ -46,7 +46,10 @@ export async function quotaSetHandler(
   context: CommandContext,
   { bytes, yes, disconnectClients }: CliOptions<'quota set'>,
 ): Promise<CommandView> {
-  const { kind, plan } = await runChange(context, quotaChange(context, bytes, disconnectClients), { yes });
+  const { kind, plan } = await runChange(context, quotaChange(context, bytes, disconnectClients), {
+    yes,
+    disconnectClients,
+  });
   if (kind === 'declined') throw declinedFailure();
   const after = await (await openMaintenanceContext(context.stateDir)).observe();
   const bypassed = plan.kind === 'live' ? (plan.bypassed ?? []) : [];

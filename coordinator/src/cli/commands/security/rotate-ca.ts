@@ -49,8 +49,7 @@ export async function rotateCaHandler(
     );
   // A thief's copy could supply the keys of the new CAs, so only the member specs are taken over.
   const isStolen = stolen || stored?.stolen;
-  // Without the option, the runner treats the change as an emergency, and refuses nothing for Patroni's sake.
-  const consent = isStolen ? { dryRun, yes } : { dryRun, yes, disconnectClients };
+  const consent = { dryRun, yes, disconnectClients: isStolen ? 'emergency' : disconnectClients } as const;
   const rotate = (given: CommandContext) => runChange(given, new CaRotationChange(given, request), consent);
   const outcome = await (isStolen
     ? runDespiteOtherDirectories(context, { copies: 'none', dryRun }, rotate)

@@ -47,7 +47,10 @@ it('warns that stopping an older etcd can demote a Patroni primary', async () =>
   vi.spyOn(LiveKeyReader, 'open').mockResolvedValue(LiveKeyReader.withoutQuorum());
   const clusters = [patroniOf(['4.1.6'])];
   vi.spyOn(findPatroniModule, 'findPatroniClusters').mockResolvedValue({ clusters, problem: null });
-  const { warnings } = await runChange(world.context, change(world), { dryRun: true });
+  const { warnings } = await runChange(world.context, change(world), {
+    dryRun: true,
+    disconnectClients: true,
+  });
   expect(warnings.join()).toMatch(/aborts requests[\s\S]*patronictl pause --wait db/);
 });
 

@@ -5,7 +5,7 @@
 
 import type { UploadConfig, WebhookConfig } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { warning } from '../../../base/advice/warning.js';
+import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { queryAgents } from '../../../cluster/agents/query-agents.js';
@@ -47,7 +47,7 @@ export interface SecretHandler<Config extends SecretConfig> {
     owner: SecretOwner,
     config: Config,
     links: readonly NodeLink[],
-  ): Promise<string[]>;
+  ): Promise<Warning[]>;
   afterSending?(owner: SecretOwner, config: Config): Promise<void>;
   /** The command with which the operator can check the result. */
   check(): string;
@@ -84,7 +84,7 @@ export async function observeSecret<C extends SecretConfig>(
 interface SecretRehearsal<Config> {
   /** The configuration to send. Undefined if there is nothing new, or if it has failed its test. */
   readonly tested?: Config;
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
   /** Why agents keep a configuration that is known to be outdated. */
   readonly unmet?: string;
 }

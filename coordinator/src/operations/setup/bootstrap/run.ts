@@ -33,6 +33,7 @@ type Plan = readonly BootstrapStep[];
 
 export interface BootstrapRequest extends RunChangeOptions<BootstrapObservation, Plan> {
   readonly reset: boolean;
+  readonly disconnectClients?: boolean;
   /** How long to wait for the started members to become healthy. */
   readonly timeoutMs: number;
 }
