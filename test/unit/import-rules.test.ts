@@ -260,6 +260,16 @@ const rules: readonly ImportRule[] = [
     violation: mentions(/(?:['"`]|\\n#?|`.*;) *next: /),
   },
   {
+    name: 'every warning states its reason; see warning.ts',
+    of: (path) => inFolder('coordinator/src')(path) && !path.endsWith('/advice/warning.ts'),
+    violation: mentions(/(?:['"`]|\\n) *warning: |\bas Warning\b/i),
+  },
+  {
+    name: 'only withUnmet reports an unmet purpose, because it also sets the exit code',
+    of: (path) => inFolder('coordinator/src')(path) && !path.endsWith('/base/view.ts'),
+    violation: mentions(/\bwarning\(\s*'unmet'/),
+  },
+  {
     name: 'systemctl is called in one file',
     of: (path) => !isTest(path) && !path.endsWith('systemctl.ts'),
     violation: ({ text }) => /'systemctl'/.exec(withoutComments(text))?.[0],
@@ -352,6 +362,9 @@ it('the import check detects deliberate violations, and allows type-only imports
     ['coordinator/src/extras/x.ts', ''],
     ['coordinator/src/x.ts', "const notes = ['next: retry'];"],
     ['coordinator/src/x.ts', 'const note = `it failed; next: retry`;'],
+    ['coordinator/src/x.ts', "terminal.show('warning: this deletes your backups');"],
+    ['coordinator/src/x.ts', 'return [text as Warning];'],
+    ['coordinator/src/x.ts', "notes.push(warning('unmet', 'etcd2 was skipped'));"],
     ['coordinator/src/x.ts', `if (error.message.includes('is locked')) retry();`],
     ['coordinator/src/x.ts', `notes.filter((note) => note.startsWith('warning:'));`],
     ['coordinator/src/x.ts', 'if (/^(restart|defrag)/.test(change.action)) announce();'],

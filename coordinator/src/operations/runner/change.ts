@@ -1,5 +1,6 @@
 /** Defines the interface between the change runner and the commands that modify a cluster. */
 
+import type { Warning } from '../../base/advice/warning.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
 import type { Cluster } from '../../cluster/record/open-cluster.js';
 import type { AuditedOperation, OperationPlan } from '../../store/audit/operation.js';
@@ -46,9 +47,9 @@ export interface Change<Observed, Plan, Result> {
   outline(plan: Plan, observed: Observed): ChangeOutline;
   /**
    * Tests the plan without modifying any member. If the plan has any steps, this method is called exactly once, even in
-   * a dry run. Returns warnings, or undefined if there is nothing to test.
+   * a dry run. Returns warnings, or undefined if there is nothing to test. Refuse a foreseeable harm with `refuseHarm`.
    */
-  rehearse?(plan: Plan, observed: Observed): Promise<readonly string[]> | undefined;
+  rehearse?(plan: Plan, observed: Observed): Promise<readonly Warning[]> | undefined;
   /**
    * Executes the plan. All writes must happen inside `operation.step`, so that the runner can tell whether anything has
    * changed.
@@ -147,7 +148,7 @@ export type ChangeOutcome<Observed, Plan, Result> = {
   readonly plan: Plan;
   readonly steps: readonly string[];
   /** The warnings of the rehearsal. */
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
   /**
    * The messages to print to stderr if the change was not executed. They consist of the warnings, if any, and the
    * "nothing was changed" notice.

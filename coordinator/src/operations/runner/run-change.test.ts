@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { setCommandArgs } from '../../base/advice/suggested-commands.js';
+import { warning } from '../../base/advice/warning.js';
 import type { Terminal } from '../../base/context.js';
 import { silentContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
@@ -40,7 +41,7 @@ const change: TestChange = {
   },
   plan: (observed) => enter('plan', observed),
   outline: (plan) => ({ steps: plan, nodes: ['n0'], confirmation: { question: 'Continue?' } }),
-  rehearse: async () => enter('rehearse', ['a warning']),
+  rehearse: async () => enter('rehearse', [warning('harmless', 'it is slow')]),
   execute: (plan, _, operation) => operation.step(plan[0]!, async () => enter('execute', 'result')),
   verify: async () => enter('verify', undefined),
   audit: (result) => enter('audit', { after: { result } }),
@@ -88,7 +89,7 @@ it('a change that interrupts members is checked for Patroni unless it declares o
   const interrupts = { interruptsMembers: true, affectsDependents: false };
   expect((await run({ dryRun: true }, interrupts)).warnings).toContain('warning: at risk');
   expect((await run({ dryRun: true }, { ...interrupts, patroniCheck: 'own' })).warnings).toEqual([
-    'a warning',
+    'warning: it is slow',
   ]);
 });
 
@@ -121,7 +122,7 @@ it('runs the phases in order and audits plan, steps and result', async () => {
   expect(phases.join(' ')).toBe(
     'observe plan rehearse confirm release observe plan execute verify audit release',
   );
-  expect(shown).toEqual(['a warning', ' 1. restart n0']);
+  expect(shown).toEqual(['warning: it is slow', ' 1. restart n0']);
   expect(await audited()).toMatchObject([
     {
       action: 'test',
@@ -139,7 +140,7 @@ it('a dry run plans and tests a change without taking the state lock or writing 
     expect(await run({ dryRun: true })).toMatchObject({
       kind: 'planned',
       steps,
-      notes: ['a warning', 'nothing was changed'],
+      notes: ['warning: it is slow', 'nothing was changed'],
     });
     expect(phases.join(' ')).toBe('observe plan rehearse release');
     await expect(run({ dryRun: true }, { rehearse: fail })).rejects.toMatchObject(unchanged('failed'));

@@ -222,7 +222,7 @@ class Run<O, P, R> implements ResourceScope {
     await withAgents(cluster, addresses, ({ links }) => refuseDuringDrain(links, nodes));
   }
 
-  private async dependentWarnings({ steps, nodes, removed = [] }: ChangeOutline): Promise<string[]> {
+  private async dependentWarnings({ steps, nodes, removed = [] }: ChangeOutline): Promise<Warning[]> {
     const { interruptsMembers, affectsDependents = interruptsMembers } = this.change;
     if (!affectsDependents || steps.length === 0 || this.options.stage !== undefined) return [];
     const isAffected = ({ name }: NodeAddress) => (nodes?.includes(name) ?? true) || removed.includes(name);

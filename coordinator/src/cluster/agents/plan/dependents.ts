@@ -27,12 +27,12 @@ export function dependentUnitEffects(units: readonly DependentUnitView[]): strin
 
 /**
  * Returns the warnings for a plan that may stop etcd on these nodes. Nodes with the same units share a line. Throws
- * Failure if a unit would stop permanently, unless the command has no `--disconnect-clients` option or was given it.
+ * Failure if a unit would stop permanently, unless `--disconnect-clients` was given.
  */
 export function dependentUnitWarnings(
   dependents: readonly NodeDependentUnits[],
   removed: readonly string[] = [],
-  disconnectClients = true,
+  disconnectClients = false,
 ): Warning[] {
   const stopped: string[] = [];
   const nodesByEffect = new Map<string, string[]>();

@@ -1,8 +1,10 @@
 /** Finds the cluster's Kubernetes prefix, and the deletion of a Namespace or CRD in its history. */
+
 import { decodeLatin1, formatKey, kubernetes } from '@etcd-agent/etcd';
 import type { CascadeDeleteSummary } from '@etcd-agent/protocol';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { localTimeText } from '../../../base/point-in-time.js';
@@ -105,7 +107,7 @@ export async function findObjectDeletion(
     limit: 1,
     values: false,
   });
-  for (const warning of warnings) context.terminal.show(`warning: ${warning}`);
+  for (const text of warnings) context.terminal.show(warning('unknown', text));
   const [found] = changes;
   if (found?.cascade?.isComplete) {
     const range = { revision: String(found.revision), lastRevision: String(found.lastRevision) };
