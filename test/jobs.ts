@@ -144,7 +144,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/outages.test.ts': 600,
   'test/hosts/packages.test.ts': 200,
   'test/hosts/patching.test.ts': 900,
-  'test/hosts/patroni-new-hosts.test.ts': 400,
+  'test/hosts/patroni-new-hosts.test.ts': 480,
   'test/hosts/patroni-operations.test.ts': 900,
   'test/hosts/patroni-reboots.test.ts': 380,
   'test/hosts/patroni-restore-failsafe.test.ts': 300,

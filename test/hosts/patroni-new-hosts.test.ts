@@ -6,7 +6,6 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { ManualPage } from '../support/manual/page.js';
 import { needs } from '../tools/needs.js';
-import { asInManual } from './lab/as-shown.js';
 import { dependentUnitNames } from './lab/dependents.js';
 import { uninstallEtcdAndTools } from './lab/etcd-packages.js';
 import type { LabHost } from './lab/host.js';
@@ -110,7 +109,6 @@ function defineTests(lab: Lab): void {
     const command =
       'coordinator apply -f cluster.yaml --converge --package etcd-agent_*.deb --remove etcd0 etcd1 etcd2';
     const output = await run(command, 3);
-    process.stderr.write(asInManual(output));
     printedSteps = /^ *next: +([\s\S]*?)\n *or: /m
       .exec(output)![1]!
       .split('\n')
