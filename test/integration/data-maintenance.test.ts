@@ -196,7 +196,9 @@ describe(`data and maintenance commands on etcd ${version}`, () => {
     expect(refused.stderr).toContain(`${node.name} is not healthy`);
     expect(refused.stderr).toContain('defrag --yes');
     const others = cluster.nodes.map(({ name }) => name).filter((name) => name !== node.name);
-    const done = (await runJson(['defrag', '--yes', '--allow-downtime'])).members as { node: string }[];
+    const partial = await runExpecting(['defrag', '--yes', '--allow-downtime', '-o', 'json'], 3);
+    expect(partial.stderr).toContain(`${node.name} is down, and was not defragmented`);
+    const done = JSON.parse(partial.stdout).members as { node: string }[];
     expect(done.map((each) => each.node).sort()).toEqual(others);
     await runExpecting(['quota', 'set', String(largerQuotaBytes), '--yes'], 6);
     await node.startAgent();

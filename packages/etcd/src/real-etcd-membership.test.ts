@@ -225,7 +225,8 @@ describe.each(sampledEtcdVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.1
       await admin(0).linearizableRead();
       const before = await admin(0).status();
       await admin(0).alarms();
-      if (!before.version.startsWith('3.3.')) expect((await admin(0).status()).raftIndex).toBe(before.raftIndex);
+      if (!before.version.startsWith('3.3.'))
+        expect((await admin(0).status()).raftIndex).toBe(before.raftIndex);
       await admin(0).barrier();
       const after = await admin(0).status();
       expect(Number(after.raftIndex)).toBeGreaterThan(Number(before.raftIndex));

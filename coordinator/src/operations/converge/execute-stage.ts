@@ -89,7 +89,8 @@ export async function executeConvergeStage(
       );
       return;
     case 'bootstrap':
-      return bootstrapNodes(context, guard, request.disconnectClients);
+      for (const text of await bootstrapNodes(context, guard, request.disconnectClients)) onUnmet(text);
+      return;
   }
 }
 
@@ -112,11 +113,12 @@ export async function applyTopology(
   return published?.unmet ?? [];
 }
 
+/** Returns the parts of the request that remain unmet. */
 export async function bootstrapNodes(
   context: CommandContext,
   guard: StageGuard,
   disconnectClients = false,
-): Promise<void> {
+): Promise<readonly string[]> {
   const outcome = await bootstrap(context, {
     reset: false,
     timeoutMs: healthyMsMax,
@@ -128,10 +130,11 @@ export async function bootstrapNodes(
     ),
     disconnectClients,
   });
-  const { findings, notes } = resultOfChange(outcome);
+  const { findings, notes, unmet } = resultOfChange(outcome);
   for (const { node, check, message } of findings)
     context.terminal.show(warning('existing', `${node} ${check}: ${message}`));
   for (const note of notes) context.terminal.show(note);
+  return unmet;
 }
 
 function refuseEditedFile({ file, reading }: ConvergeRequest, stateDir: string): void {

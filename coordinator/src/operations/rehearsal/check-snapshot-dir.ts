@@ -2,7 +2,6 @@
 
 import { Fault, ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../base/advice/retry.js';
-import { type Warning, warning } from '../../base/advice/warning.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { queryAgents } from '../../cluster/agents/query-agents.js';
@@ -58,11 +57,4 @@ export async function requireUsableSnapshotDir(
       next: [...new Set(failed.flatMap(({ next }) => next ?? [])), `then ${rerunAdvice}`].join('\n'),
     });
   });
-}
-
-/** For a node that joins or replaces a member, which a problem with its backups must not delay. */
-export function snapshotDirWarnings(findings: readonly PreflightFinding[]): Warning[] {
-  return findings.map(({ node, message, next }) =>
-    warning('existing', `${node}: ${[message, next].filter(Boolean).join('; ')}`),
-  );
 }

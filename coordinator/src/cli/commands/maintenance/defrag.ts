@@ -2,12 +2,12 @@
 
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
+import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import { type Warning, warningText } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { CommandView } from '../../../base/view.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
 import type { MemberState } from '../../../cluster/members/plan/member-states.js';
-import { memberSizes } from '../../../cluster/members/plan/member-states.js';
+import { hasNoSpaceAlarm, memberSizes } from '../../../cluster/members/plan/member-states.js';
 import { defragChange } from '../../../operations/maintenance/database/defrag.js';
 import type { DefragMethod } from '../../../operations/maintenance/database/plan/defrag-rules.js';
 import { noSpaceRemedy } from '../../../operations/rolling/plan/disarm-rules.js';
@@ -34,7 +34,7 @@ export async function defragHandler(
     outcome.observed.cluster.topology.etcd.quotaBackendBytes,
     done.map(({ node }) => node),
   );
-  return {
+  const view: CommandView = {
     document: { kind: 'Defrag', outcome: 'done', members: done },
     table: renderTable(
       ['NODE', 'BEFORE', 'AFTER', 'TOOK', 'METHOD'],
@@ -46,10 +46,17 @@ export async function defragHandler(
         method,
       ]),
     ),
-    notes: before.alarms.some(({ type }) => type === 'NOSPACE')
-      ? [nextStep((remedy ?? refusalAdvice.spaceFreed()).next)]
-      : [],
   };
+  // During the alarm, the purpose is to accept writes again, and exit code 3 would skip the command that disarms it.
+  if (hasNoSpaceAlarm(before))
+    return { ...view, notes: [nextStep((remedy ?? refusalAdvice.spaceFreed()).next)] };
+  const { skipped } = outcome.plan;
+  if (skipped.length === 0 || flags.nodes.length > 0) return view;
+  const notes = [nextStep(`${coordinator()} defrag ${skipped.join(' ')}   # once the cluster is healthy`)];
+  return withUnmet(
+    { ...view, notes },
+    skipped.map((node) => `${node} is down, and was not defragmented`),
+  );
 }
 
 function planView(

@@ -5,7 +5,7 @@ import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { CommandView } from '../../../base/view.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { describeRevocationRestart } from '../../../cluster/specs/plan/pending-restart.js';
@@ -40,7 +40,7 @@ export async function bootstrapHandler(
         notes: outcome.notes,
       };
     case 'done': {
-      const { left, notes, observation, findings } = outcome.result;
+      const { left, notes, observation, findings, unmet } = outcome.result;
       if (observation === undefined) return awaitingRestore(cluster);
       const view = summary(
         { ...cluster, nodeAddresses: cluster.nodeAddresses.filter(({ name }) => !left.includes(name)) },
@@ -51,7 +51,7 @@ export async function bootstrapHandler(
         left.length === 0
           ? view
           : { ...view, notes: [`${left.join(', ')} has left the cluster`, ...notes, ...(view.notes ?? [])] };
-      return withRemovedNodesRevoked(context, shown, {
+      return withRemovedNodesRevoked(context, withUnmet(shown, unmet), {
         nodes: left,
         yes: flags.yes || left.length > 0,
         disconnectClients: flags.disconnectClients,

@@ -76,7 +76,10 @@ export function deferredRemovalWarnings(
   if (where.length === 0) return [];
   const [reason, text] = disconnectClients
     ? (['requested', 'this run closes every endpoint that an application is known to have'] as const)
-    : (['harmless', 'this run stops with exit code 3 before the removal, so that you can update the applications'] as const);
+    : ([
+        'harmless',
+        'this run stops with exit code 3 before the removal, so that you can update the applications',
+      ] as const);
   return [warning(reason, [text, ...where].join('\n  '))];
 }
 
@@ -113,7 +116,8 @@ export function describeClient({ node, address, connections }: ConnectedClient):
 }
 
 function findStrandedApplications(users: EndpointUsers, after: readonly NodeAddress[]): StrandedApplications {
-  const keptOf = (node: NodeAddress) => advertisedURLs(node).filter((url) => stillServes(node.name, url, after));
+  const keptOf = (node: NodeAddress) =>
+    advertisedURLs(node).filter((url) => stillServes(node.name, url, after));
   const kept = users.serving.flatMap(keptOf);
   const clusters = users.patroni.clusters.flatMap((cluster) => {
     const members = cluster.members.filter(({ name }) =>
@@ -125,7 +129,9 @@ function findStrandedApplications(users: EndpointUsers, after: readonly NodeAddr
   // Patroni connects to only one of its endpoints. Behind a DNS name or NAT, any client may be a Patroni.
   const members = users.patroni.clusters.flatMap((cluster) => cluster.members);
   const isPatroni = (address: string) => members.some(({ hosts }) => hosts.includes(address));
-  const hasHiddenPatroni = members.some(({ hosts }) => !users.clients.some(({ address }) => hosts.includes(address)));
+  const hasHiddenPatroni = members.some(
+    ({ hosts }) => !users.clients.some(({ address }) => hosts.includes(address)),
+  );
   if (hasHiddenPatroni && kept.length > 0) return { clusters, clients: [], kept };
 
   const connections = users.clients.flatMap((client) => {
@@ -140,7 +146,12 @@ function findStrandedApplications(users: EndpointUsers, after: readonly NodeAddr
   return { clusters, clients, kept };
 }
 
-function isNewerThanMember(url: string, { newEndpoints, patroni }: EndpointUsers, prefix: string, name: string): boolean {
+function isNewerThanMember(
+  url: string,
+  { newEndpoints, patroni }: EndpointUsers,
+  prefix: string,
+  name: string,
+): boolean {
   const endpoint = newEndpoints.find((each) => each.url === url);
   if (endpoint === undefined) return false;
   const lease = patroni.leases?.get(`${prefix}members/${name}`) ?? '';
@@ -148,7 +159,9 @@ function isNewerThanMember(url: string, { newEndpoints, patroni }: EndpointUsers
 }
 
 function describeStranded({ clusters, clients }: StrandedApplications): string[] {
-  const names = clusters.map(({ prefix, members }) => `${prefix} (${members.map(({ name }) => name).join(', ')})`);
+  const names = clusters.map(
+    ({ prefix, members }) => `${prefix} (${members.map(({ name }) => name).join(', ')})`,
+  );
   const patroni = `Patroni in ${summarizeClusters(names)} has not been restarted since a remaining endpoint opened`;
   return [
     ...(clusters.length === 0 ? [] : [patroni]),
@@ -164,13 +177,15 @@ function stepsBeforeClosing(
   if (kept.length === 0)
     return [
       serving.length > 1
-        ? "change one node first, with its own address or clientPort in the topology; give the applications the endpoints that this prints, then change the others"
+        ? 'change one node first, with its own address or clientPort in the topology; give the applications the endpoints that this prints, then change the others'
         : 'add a node with the new endpoint instead, and remove this one; or stop the applications, after pausing any Patroni',
     ];
   const addresses = [...new Set(clients.map(({ address }) => address))].join(', ');
   const endpoints = final.map(({ clientURL }) => clientURL).join(',');
   return withPatronictlHint([
-    ...(clients.length === 0 ? [] : [`on ${addresses}: restart the application with the endpoints ${endpoints}`]),
+    ...(clients.length === 0
+      ? []
+      : [`on ${addresses}: restart the application with the endpoints ${endpoints}`]),
     ...(clusters.length === 0 ? [] : patroniSteps(clusters, final)),
     rerunCommandWithoutDryRun(),
   ]);
@@ -179,7 +194,10 @@ function stepsBeforeClosing(
 function patroniSteps(clusters: readonly RunningPatroni[], nodes: readonly NodeAddress[]): string[] {
   return [
     ...pause(clusters),
-    onHosts(clusters, `set "${patroniHostsOf(nodes)}" in Patroni's etcd3 section, then: systemctl restart patroni`),
+    onHosts(
+      clusters,
+      `set "${patroniHostsOf(nodes)}" in Patroni's etcd3 section, then: systemctl restart patroni`,
+    ),
     ...resume(clusters),
   ];
 }

@@ -13,11 +13,7 @@ import { runPreflight } from '../../../cluster/preflight/run.js';
 import { readUploadConfig } from '../../../cluster/secrets/configure-uploads.js';
 import { readWebhookConfig, webhookSecret } from '../../../cluster/secrets/configure-webhook.js';
 import { checkBackupDestination } from '../../rehearsal/check-destination.js';
-import {
-  checkSnapshotDir,
-  requireUsableSnapshotDir,
-  snapshotDirWarnings,
-} from '../../rehearsal/check-snapshot-dir.js';
+import { checkSnapshotDir, requireUsableSnapshotDir } from '../../rehearsal/check-snapshot-dir.js';
 import { refuseHarmfulSettings, rehearseTopology } from '../../rehearsal/rehearse.js';
 import type { BootstrapObservation } from './observe-and-plan.js';
 import { desiredNodes, hasMemberData, isEtcdServiceActive } from './plan/bootstrap-facts.js';
@@ -28,7 +24,14 @@ export class BootstrapChecks {
   private readonly uploaders = new Set<string>();
   private readonly snapshotDirTesters = new Set<string>();
 
+  private readonly shortfalls = new Set<string>();
+
   constructor(private readonly context: CommandContext) {}
+
+  /** The problems with the new nodes' backups and alerts, which have not stopped the command. */
+  get unmet(): string[] {
+    return [...this.shortfalls];
+  }
 
   /**
    * Runs the checks that are possible before bootstrap changes anything, and returns any warnings. Skips checks that
@@ -61,7 +64,9 @@ export class BootstrapChecks {
     for (const { nodeAddress } of untested) this.snapshotDirTesters.add(nodeAddress.name);
     if (untested.length === 0 || cluster.topology.snapshots?.dir === undefined) return [];
     if (!isNewCluster(observed))
-      return snapshotDirWarnings(await checkSnapshotDir(cluster.topology, untested));
+      return (await checkSnapshotDir(cluster.topology, untested)).map(({ node, message, next }) =>
+        this.tolerate(`${node}: ${[message, next].filter(Boolean).join('; ')}`),
+      );
     await requireUsableSnapshotDir(this.context, cluster.topology, untested);
     return [];
   }
@@ -81,7 +86,7 @@ export class BootstrapChecks {
       return [];
     } catch (error) {
       if (!(error instanceof Failure) || isNewCluster(observed)) throw error;
-      return [warning('existing', `new nodes will be unable to notify the webhook: ${error.parts.what}`)];
+      return [this.tolerate(`new nodes will be unable to notify the webhook: ${error.parts.what}`)];
     }
   }
 
@@ -115,10 +120,14 @@ export class BootstrapChecks {
     } catch (error) {
       if (!(error instanceof Failure) || (!hasClients && situation.lost === undefined)) throw error;
       const { what, where = [] } = error.parts;
-      return [
-        warning('existing', `new nodes may be unable to upload snapshots: ${[what, ...where].join('; ')}`),
-      ];
+      return [this.tolerate(`new nodes may be unable to upload snapshots: ${[what, ...where].join('; ')}`)];
     }
+  }
+
+  /** A node that joins may replace a lost member, so a problem with its backups or alerts must not delay it. */
+  private tolerate(text: string): Warning {
+    this.shortfalls.add(text);
+    return warning('emergency', text);
   }
 
   /** Runs the preflight checks on the given nodes. Throws Failure if a check fails. */

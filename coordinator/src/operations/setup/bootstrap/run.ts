@@ -42,6 +42,8 @@ interface Result extends Awaited<ReturnType<typeof removeLeavingMembers>> {
   readonly record: ClusterRecord;
   /** Preflight warnings. */
   readonly findings: readonly PreflightFinding[];
+  /** Why the backups or alerts of a node that has joined do not work. */
+  readonly unmet: readonly string[];
   /** The cluster state at the final verification, or undefined if etcd waits for a restore. */
   readonly observation: ClusterView | undefined;
 }
@@ -118,6 +120,7 @@ async function execute(
     return {
       record: execution.record!,
       findings: execution.warnings,
+      unmet: parts.checks.unmet,
       observation: undefined,
       left: [],
       notes: [],
@@ -130,7 +133,14 @@ async function execute(
     left.length === 0
       ? execution.clusterView
       : await probeCluster(staying, await readAdminCredentials(state));
-  return { record: execution.record!, findings: execution.warnings, observation: clusterView, left, notes };
+  return {
+    record: execution.record!,
+    findings: execution.warnings,
+    unmet: parts.checks.unmet,
+    observation: clusterView,
+    left,
+    notes,
+  };
 }
 
 /** Formats a step for the audit log, such as `start n0, n1, n2`. */

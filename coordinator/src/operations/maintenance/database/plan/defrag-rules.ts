@@ -34,7 +34,7 @@ export function freeSpaceBlocker(member: MemberState, freeBytes: number): string
  * @param state includes the members that are down
  * @param agents the nodes whose agents respond
  */
-export function memberStopBlocker(
+function memberStopBlocker(
   { members, listed, skipsPermissions }: ClusterState,
   member: MemberState,
   agents: readonly string[],
