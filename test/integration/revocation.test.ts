@@ -208,10 +208,14 @@ test.runIf(needs('release 9bfa68d'))(
     );
     expect(await accepting([app], older)).toEqual([0]);
 
-    // Such an agent does not report its own client certificate.
+    // Such an agent reports neither its own client certificate nor its own connections.
     rmSync(join(older.stateDir, 'ca', 'ledger.json'));
     const node = older.node('etcd2');
-    expectExit(await older.coordinator([...removal(older, node), '--yes']), 3, 'keeps access to etcd');
+    expectExit(
+      await older.coordinator([...removal(older, node), '--yes', '--disconnect-clients']),
+      3,
+      'keeps access to etcd',
+    );
     expect(await accepting([app, ...ofNode(node)], { nodes: older.nodes.slice(0, 2) })).toEqual([0, 0, 0, 2]);
   },
 );

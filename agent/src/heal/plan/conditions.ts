@@ -170,9 +170,17 @@ export function localMemberId({ data, localNode }: Pick<ObservedState, 'data' | 
 /**
  * Returns true if this member has been removed from the cluster. The local member list may be stale, so two other
  * members must confirm the removal. If there is only one other voter, its confirmation is sufficient.
+ *
+ * `member remove` revokes the node's certificates, so its agent cannot read the member list. It is then enough that the
+ * spec excludes this node, and that another member serves.
  */
-function isRemoved({ cluster, data, localNode, journal }: ConditionInput): boolean {
-  if (journal !== undefined || cluster.kind === 'unknown' || !data.started) return false;
+function isRemoved({ cluster, data, localNode, journal, peers }: ConditionInput): boolean {
+  if (journal !== undefined || !data.started) return false;
+  if (cluster.kind === 'unknown')
+    return (
+      localNode.removedBy !== undefined &&
+      desiredPeers({ peers, localNode }).some((peer) => peer.kind === 'up' && peer.view.etcd === 'healthy')
+    );
   const id = localMemberId({ data, localNode });
   const voters = cluster.members.filter(({ role }) => role === 'voter').length;
   return (

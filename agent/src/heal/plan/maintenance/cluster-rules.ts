@@ -80,6 +80,8 @@ export function quorumLostRule(observed: ObservedState): HealOutcome {
   const { access, cluster, data } = observed;
   if (cluster.kind === 'known' || !data.started || observed.localNode.dnsProblem !== undefined)
     return noAction;
+  // The members reject a removed node's certificate.
+  if (observed.durations.removed !== undefined) return noAction;
   // In a cluster of one or two members, defragmentation blocks all reads until it finishes.
   if (observed.peers.length < 2 && isAnyDefragmenting(observed)) return noAction;
   // A successful linearizable read proves quorum, even if etcd denies status requests (as 3.5.30 does).

@@ -1,5 +1,6 @@
 /** Tests the situations that trigger a rejoin. Default values come from testdata/observed-states.ts. */
 import { describe, expect, it } from 'vitest';
+import { activeConditions } from '../conditions.js';
 import type { ObservedState } from '../observed-state.js';
 import { planHeal } from '../plan-heal.js';
 import {
@@ -187,6 +188,19 @@ describe('an externally removed member', () => {
       gone({ ...removed, service: stoppedState().service }),
       /removed intentionally: generation 9/,
     );
+  });
+
+  it.each([
+    ['counts as removed if the spec excludes it and another member serves', 'generation 9', 'healthy', true],
+    ['may still be needed while no other member serves', 'generation 9', 'unhealthy', false],
+    ['is not removed unless the spec excludes it', undefined, 'healthy', false],
+  ] as const)('that cannot read the member list %s', (_, removedBy, etcd, isRemoved) => {
+    const state = observed({
+      cluster: { kind: 'unknown', why: 'the connection was closed', responding: 0 },
+      localNode: localNode({ removedBy }),
+      peers: [peer(0, { etcd }), unreachablePeer(1)],
+    });
+    expect(activeConditions(state).includes('removed')).toBe(isRemoved);
   });
 });
 
