@@ -16,8 +16,11 @@ import { withPlaintextSnapshot } from './located-snapshot.js';
 
 export interface SnapshotSource
   extends Pick<LocatedSnapshot, 'name' | 'sha256' | 'listing' | 'host' | 'defect'> {
-  /** Downloads and decrypts the snapshot if necessary. The path is valid only until `use` returns. */
-  withFile<T>(use: (path: string) => Promise<T>): Promise<T>;
+  /**
+   * Downloads and decrypts the snapshot if necessary. The path is valid only until `use` returns. The download of a replay
+   * deletes it from its host, unless `keepsHostCopy` is set.
+   */
+  withFile<T>(use: (path: string) => Promise<T>, options?: { readonly keepsHostCopy: boolean }): Promise<T>;
 }
 
 export function locatedSource(context: DownloadContext, located: LocatedSnapshot): SnapshotSource {
