@@ -12,7 +12,7 @@ import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { parseSnapshotArgument } from '../snapshots/sources/plan/snapshot-argument.js';
 import { isLocalFile } from '../snapshots/sources/resolve-snapshot.js';
 import type { SnapshotSource } from '../snapshots/sources/snapshot-source.js';
-import { withTemporarySnapshot } from '../snapshots/sources/snapshot-source.js';
+import { hostedSource, withTemporarySnapshot } from '../snapshots/sources/snapshot-source.js';
 import { type PointInTimeRequest, withAdvice } from './failures.js';
 import { findNewestBackup, refuseOutdatedReplay } from './newest-backup.js';
 import type { RecoveryTarget } from './plan/recovery-windows.js';
@@ -70,12 +70,14 @@ export function withPointInTimeSource<T>(
         'the suggested command also includes any writes that are archived before it runs',
       );
     const host = { link, snapshot };
-    const withFile: SnapshotSource['withFile'] = (read) =>
-      withTemporarySnapshot(context, name, host, (path) => {
+    const withFile: SnapshotSource['withFile'] = (read, options) => {
+      if (options?.keepsHostCopy) return hostedSource(context, host).withFile(read);
+      return withTemporarySnapshot(context, name, host, (path) => {
         // An older agent deletes its result when the connection closes, so a restore must not find and rely on it.
         for (const each of connections.links) each.close();
         return read(path);
       });
+    };
     const until = {
       ...toResolvedPointInTime(request.until, revision, point),
       ...(uncommitted > 0 && { uncommitted }),

@@ -51,10 +51,12 @@ export async function withOpenSnapshot<T>(
   let download: Promise<void> | undefined;
   const localPath = (): Promise<string> => {
     path ??= new Promise((resolve, reject) => {
-      download = withFile((downloaded) => {
+      const keepOpen = (downloaded: string): Promise<void> => {
         resolve(downloaded);
         return closed.promise;
-      }).catch(reject);
+      };
+      // The review continues on the host, whose copy is installed if the users need no edit.
+      download = withFile(keepOpen, { keepsHostCopy: true }).catch(reject);
     });
     return path;
   };
