@@ -273,7 +273,7 @@ describe.runIf(needs('s3'))('snapshot uploads', () => {
     front.fault = 'skew';
     await apply(6, '--dry-run');
     cluster.writeTopology(topologyOf(cluster, '2h'));
-    expect((await apply()).stderr).toContain('warning');
+    expect((await apply(3)).stderr).toContain('the agents keep their S3 credentials');
     expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.writeOnly.secretAccessKey);
     front.fault = 'none';
     await apply(0, '--converge');

@@ -126,8 +126,8 @@ export class SimOperator {
   }
 
   remove(node: string): Promise<void> {
-    // The two remaining members would not restart unasked, so the command would exit with code 3.
-    return this.#change(() => this.#apply([node], true));
+    // The exit code is 3: simulated agents have no client certificate to revoke, and two members do not restart unasked.
+    return this.#change(() => this.#apply([node], 'degraded'));
   }
 
   upgrade(version: string): Promise<void> {
@@ -140,13 +140,13 @@ export class SimOperator {
     });
   }
 
-  #apply(remove: readonly string[] = [], noRestart = false): Promise<void> {
+  #apply(remove: readonly string[] = [], tolerated?: 'degraded'): Promise<void> {
     const { applyHandler } = this.cluster.commands;
     for (const node of remove) this.addresses.delete(node);
     this.#writeTopology(topologyFile);
     // The remaining flags belong to `--converge`.
-    const flags = { ...applyFlags, remove, noRestart } as unknown as Parameters<typeof applyHandler>[1];
-    return this.#complete('apply', (context) => applyHandler(context, flags));
+    const flags = { ...applyFlags, remove } as unknown as Parameters<typeof applyHandler>[1];
+    return this.#complete('apply', (context) => applyHandler(context, flags), tolerated);
   }
 
   #writeTopology(path: string): void {
@@ -169,10 +169,10 @@ export class SimOperator {
     this.#changes -= 1;
   }
 
-  #complete(name: string, command: CoordinatorCommand): Promise<void> {
+  #complete(name: string, command: CoordinatorCommand, tolerated?: 'degraded'): Promise<void> {
     return this.#retry(async () => {
       const exit = await this.cluster.coordinator.run(name, command);
-      if (exit !== 'ok') throw new Error(`the exit status is ${exit}`);
+      if (exit !== 'ok' && exit !== tolerated) throw new Error(`the exit status is ${exit}`);
       this.#requireUpdated([]);
     });
   }
