@@ -141,9 +141,20 @@ describe('a cluster without an archive', () => {
     await etcdctl(cluster, 'user', 'add', 'early:pass');
     const time = await currentRecoveryTime(cluster);
     await etcdctl(cluster, 'user', 'add', 'late:pass');
-    await cluster.must(['restore', '--until', time, ...confirmed]);
+    await cluster.must(['restore', '--until', time, '--restore-users', ...confirmed]);
     expect(await valuesWithPrefix(cluster, '/auth/')).toEqual(['allowed', 'root']);
     expect((await etcdctl(cluster, 'user', 'list')).users).toEqual(['alice', 'early', 'root']);
+  });
+
+  test('without --restore-users, a replay keeps a user that was added later', async () => {
+    await waitForRecoveryWindows(cluster);
+    await putKey(cluster, '/auth/4', 'kept');
+    const time = await currentRecoveryTime(cluster);
+    await etcdctl(cluster, 'user', 'add', 'later:pass');
+    await putKey(cluster, '/auth/5', 'lost');
+    await cluster.must(['restore', '--until', time, ...confirmed]);
+    expect(await valuesWithPrefix(cluster, '/auth/')).toEqual(['allowed', 'root', 'kept']);
+    expect((await etcdctl(cluster, 'user', 'list')).users).toEqual(['alice', 'early', 'later', 'root']);
   });
 });
 

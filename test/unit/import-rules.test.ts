@@ -363,7 +363,7 @@ it('the import check detects deliberate violations, and allows type-only imports
     ['coordinator/src/x.ts', "const notes = ['next: retry'];"],
     ['coordinator/src/x.ts', 'const note = `it failed; next: retry`;'],
     ['coordinator/src/x.ts', "terminal.show('warning: this deletes your backups');"],
-    ['coordinator/src/x.ts', 'return [text as Warning];'],
+    ['coordinator/src/x.ts', 'const warnings = [text as Warning];'],
     ['coordinator/src/x.ts', "notes.push(warning('unmet', 'etcd2 was skipped'));"],
     ['coordinator/src/x.ts', `if (error.message.includes('is locked')) retry();`],
     ['coordinator/src/x.ts', `notes.filter((note) => note.startsWith('warning:'));`],

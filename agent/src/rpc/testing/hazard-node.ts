@@ -57,6 +57,8 @@ export class HazardNode extends StepFixture {
   stopCluster(): void {
     this.service = 'conditionFailed';
     this.etcd.failOn('linearizableRead', 'deadline');
+    const { view } = this.host.peers;
+    this.host.peers.view = async (...request) => ({ ...(await view(...request)), etcd: 'unhealthy' });
   }
 
   async runHealingLoop(): Promise<void> {

@@ -20,7 +20,7 @@ export async function snapshotPruneHandler(
       exit: 'usage',
       what: '--keep or --max-age is required',
       cause: 'this command deletes snapshots that were saved on this host, and has no default retention',
-      next: `${coordinator()} snapshot prune --keep 8 --dry-run\n${nodeAdvice}`,
+      next: [`${coordinator()} snapshot prune --keep 8 --dry-run`, nodeAdvice].join('\n'),
     });
   const { kind, plan, observed, notes } = await runChange(context, pruneSnapshotsChange(context, flags), {
     ...flags,

@@ -24,12 +24,11 @@ export function restartChange(
   context: CommandContext,
   request: RestartRequest,
 ): Change<RestartObservation, RestartPlan, void> {
-  const { pending, reboot, canary, yes } = request;
-  const overrides = `${request.allowDowntime ? ' --allow-downtime' : ''}${request.disconnectClients ? ' --disconnect-clients' : ''}`;
+  const { pending, reboot, canary, allowDowntime, disconnectClients, yes } = request;
   const resume = (nodes: readonly string[]) =>
     nodes.length === 0
       ? `${coordinator()} status`
-      : `${coordinator()} restart ${nodes.join(' ')}${pending ? ' --pending' : ''}${reboot ? ' --reboot' : ''}${overrides}${yes ? ' --yes' : ''}`;
+      : `${coordinator()} restart ${nodes.join(' ')}${pending ? ' --pending' : ''}${reboot ? ' --reboot' : ''}${allowDowntime ? ' --allow-downtime' : ''}${disconnectClients ? ' --disconnect-clients' : ''}${yes ? ' --yes' : ''}`;
   return {
     action: 'restart',
     interruptsMembers: true,
