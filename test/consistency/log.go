@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// requestsInLog returns every request that the cluster applied, in order. etcd's parser does not support alarm queries or the
+// requestsInLog returns every request that the cluster applied, in order. etcd's parser does not support some queries or the
 // transactions that acquire and renew a lock, so it reads a copy of the log. In the copy, such a transaction is a put if it
 // succeeded, and is empty otherwise.
 func requestsInLog(log *zap.Logger, dataDir string) ([]model.EtcdRequest, error) {
@@ -34,8 +34,8 @@ func requestsInLog(log *zap.Logger, dataDir string) ([]model.EtcdRequest, error)
 			entry.Data = nil
 			continue
 		}
-		if request.Alarm != nil {
-			// To ask for the alarms is a request, too, and writes nothing.
+		if request.Alarm != nil || request.AuthRoleList != nil {
+			// These queries pass through raft, but write nothing. The agents' barrier lists the roles.
 			entry.Data = nil
 		}
 		if request.LeaseRevoke != nil {

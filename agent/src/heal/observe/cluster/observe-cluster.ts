@@ -273,7 +273,7 @@ export async function readPermission(
 }
 
 /**
- * Fetches the alarm list from the first member that responds. Use sparingly, because each request is written to the
+ * Fetches the alarm list from the first member that responds. Use sparingly, because on etcd 3.3 each request is written to the
  * raft log.
  */
 export async function readAlarms(endpoints: readonly EndpointObservation[]): Promise<readonly Alarm[]> {
