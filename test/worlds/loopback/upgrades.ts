@@ -66,7 +66,7 @@ export class UpgradeWorld {
   /** Kills `upgrade` while it watches this canary. */
   async upgradeOnly({ name }: TestNode): Promise<void> {
     const { cluster } = this.world;
-    const args = ['upgrade', '--yes', '--canary', name, '--soak', '5m', '--snapshot', cluster.dir];
+    const args = ['upgrade', '--yes', '--canary', name, '--soak', '5m'];
     const running = cluster.startCoordinator(args, { timeoutMs: upgradeMsMax });
     const done = `Restart ${name}: done`;
     running.onLine((line) => {
