@@ -144,7 +144,8 @@ test('a host at a new address replaces the member', async () => {
 });
 
 test('a removed node whose agent still runs stays removed, and the result says so', async () => {
-  await cluster.must(['member', 'remove', 'etcd2', '--yes']);
+  expectExit(await cluster.coordinator(['member', 'remove', 'etcd2', '--yes']), 3, 'restart --pending');
+  await cluster.must(['restart', '--pending', '--yes']);
   const outcome = await converge(...confirmed);
   expectExit(outcome, 3, 'stays removed');
   expect(outcome.stdout).toContain('Cluster test lacks etcd2');

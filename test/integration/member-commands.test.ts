@@ -91,7 +91,13 @@ test('a running member removed with member remove keeps its data and does not re
   const pids = [first!.etcdPids(), second!.etcdPids()];
   const written = await whileWriting('removed/', async () => {
     let mark = latestEventSequence(third!);
-    expect(await removal(third!)).toMatchObject({ outcome: 'removed', memberId: oldId, missed: [] });
+    // Two members cannot restart without downtime, so the node's open connections still work.
+    expect(await removal(third!, 3)).toMatchObject({
+      outcome: 'removed',
+      memberId: oldId,
+      missed: [],
+      revocationRestart: { restarted: [], pending: [first!.name, second!.name] },
+    });
     expect(await accepting(previous)).toEqual([false, false]);
     expect([first!.etcdPids(), second!.etcdPids()]).toEqual(pids);
     await world.waitUntilHealthy(60_000, [first!, second!]);
@@ -194,8 +200,8 @@ function accepting(
   );
 }
 
-function removal(node: TestNode): Promise<Document> {
-  return runJson(['member', 'remove', node.name, '--yes'], 0);
+function removal(node: TestNode, code = 0): Promise<Document> {
+  return runJson(['member', 'remove', node.name, '--yes'], code);
 }
 
 /**

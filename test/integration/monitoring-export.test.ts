@@ -116,7 +116,7 @@ test('an export saves an unrecognized monitor-key.pem under another name before 
 });
 
 test('after a member is removed, a repeated export changes only the Prometheus targets file', async () => {
-  await cluster.must(['member', 'remove', 'etcd2', '--yes']);
+  expectExit(await cluster.coordinator(['member', 'remove', 'etcd2', '--yes']), 3, 'restart --pending');
   expect((await exportFiles()).changes).toEqual(['targets.json updated']);
   const groups = JSON.parse(read('targets.json')) as { labels: { node: string } }[];
   expect(groups.map(({ labels }) => labels.node)).toEqual(['etcd0', 'etcd1']);

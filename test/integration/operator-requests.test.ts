@@ -133,7 +133,7 @@ test('in watch mode, restarting a frozen member restores the quorum while anothe
 
 test('in watch mode, a removed node returns and a new node joins', async () => {
   const { cluster } = world;
-  await cluster.must(['member', 'remove', node.name, '--yes']);
+  expectExit(await cluster.coordinator(['member', 'remove', node.name, '--yes']), 3, 'restart --pending');
   await cluster.must(['member', 'replace', node.name, '--yes']);
   await apply(/^(?=etcd:)/m, newcomerLine);
   await cluster.installTokens(['etcd3']);

@@ -208,7 +208,7 @@ describe('playground', () => {
 
   test('up does not report a removed member as unhealthy', async () => {
     const remove = ['member', 'remove', 'etcd2', '--yes'];
-    expectExit(await coordinator('--state', join(dir, 'coordinator'), ...remove), 0);
+    expectExit(await coordinator('--state', join(dir, 'coordinator'), ...remove), 3);
     const outcome = await coordinator('playground', 'up', '--detach', '--dir', dir);
     expectExit(outcome, 0);
     expect(outcome.stdout.match(/ is (un)?healthy/g)).toEqual([' is healthy', ' is healthy']);

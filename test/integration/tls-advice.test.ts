@@ -109,7 +109,12 @@ test('a host that was away for a CA rotation, or only for its --finish step, is 
   await missedAll.killEtcd();
   await cluster.must(['member', 'remove', missedAll.name, '--yes']);
   await cluster.must(['certs', 'rotate-ca', '--yes']);
-  await cluster.must(['member', 'remove', missedFinish.name, '--yes']);
+  expectExit(
+    await cluster.coordinator(['member', 'remove', missedFinish.name, '--yes']),
+    3,
+    'restart --pending',
+  );
+  await cluster.must(['restart', '--pending', '--yes']);
   await missedFinish.terminateAgent();
   expectExit(await runSuggestedCommand(await cluster.must(['status']), '--yes'), 3, 'restart --pending');
   await cluster.must(['restart', '--pending', '--yes']);

@@ -7,6 +7,7 @@ import type { CommandContext } from '../../../base/context.js';
 import type { ExitCodeName } from '../../../base/failure.js';
 import { type CommandView, withUnmet } from '../../../base/view.js';
 import { failedAgentNotes } from '../../../cluster/agents/query-agents.js';
+import { describeRevocationRestart } from '../../../cluster/specs/plan/pending-restart.js';
 import type { PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
 import {
   type RemovalRevocation,
@@ -16,10 +17,12 @@ import type {
   MemberRemovalFacts,
   MemberRemovalOutcome,
 } from '../../../operations/change/members/remove-member.js';
+import { closeRevokedConnections } from '../../../operations/change/restart/close-connections.js';
 import { connectedClientNotes } from '../../../operations/rolling/connected-clients.js';
 import { runChange } from '../../../operations/runner/run-change.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { safetyCheckTable } from '../../output/healing.js';
+import { withRevocationRestart } from '../security/revocation-restart.js';
 
 export async function memberRemoveHandler(
   context: CommandContext,
@@ -27,8 +30,14 @@ export async function memberRemoveHandler(
 ): Promise<CommandView> {
   const outcome = await runChange(context, removeMemberChange(context, node, flags.disconnectClients), {
     ...flags,
-    preview: ({ guards }, { clients, staying }) =>
-      [safetyCheckTable(guards), ...connectedClientNotes(clients, staying)].join('\n'),
+    preview: ({ guards }, { clients, staying, isServing }) =>
+      [
+        safetyCheckTable(guards),
+        ...describeRevocationRestart(isServing ? ['the remaining members'] : []).map(
+          (step) => `then ${step}`,
+        ),
+        ...connectedClientNotes(clients, staying),
+      ].join('\n'),
   });
   const { clients, staying, facts } = outcome.observed;
   const removal: MemberRemovalOutcome =
@@ -49,7 +58,11 @@ export async function memberRemoveHandler(
     ],
   };
   const revocation = outcome.kind === 'done' ? outcome.result.revocation : undefined;
-  return revocation === undefined ? shown : withRevocation(shown, node, revocation);
+  if (revocation === undefined) return shown;
+  const revoked = withRevocation(shown, node, revocation);
+  // This also finishes the restart of an interrupted run, whose member no longer serves.
+  const consent = { yes: true, disconnectClients: flags.disconnectClients };
+  return withRevocationRestart(revoked, await closeRevokedConnections(context, consent));
 }
 
 function withRevocation(

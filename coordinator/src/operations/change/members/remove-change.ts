@@ -16,11 +16,13 @@ import {
   recordInstalledCertificates,
   revokeNodeCertificates,
 } from '../../../cluster/revocation/node-ledger.js';
+import { scheduleRevocationRestart } from '../../../cluster/revocation/open-connections.js';
 import {
   type RemainingAccess,
   remainingAccessOfRemoved,
 } from '../../../cluster/revocation/remaining-access.js';
 import { enforceRevocations } from '../../../cluster/revocation/revocation.js';
+import { describeRevocationRestart } from '../../../cluster/specs/plan/pending-restart.js';
 import type { AuditedOperation } from '../../../store/audit/operation.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import { observeEndpointUsers } from '../../rolling/client-endpoints.js';
@@ -39,6 +41,8 @@ export interface RemovalObservation {
   readonly clients: readonly ConnectedClient[];
   readonly users: EndpointUsers;
   readonly staying: readonly NodeAddress[];
+  /** A lost host has no open connections, so only the removal of a serving member restarts the others. */
+  readonly isServing: boolean;
 }
 
 export interface RemovalRevocation extends RemainingAccess {
@@ -78,15 +82,24 @@ export function removeMemberChange(
         healthy: health.kind === 'healthy',
       }));
       const users = await observeEndpointUsers(cluster, allClients, members);
+      const isServing = members.some((member) => member.node === node && member.healthy);
       shown ??= facts;
       const staying = desiredNodes(cluster.nodeAddresses, record).filter(({ name }) => name !== node);
-      return { removal, connections, facts: { ...facts, memberId: shown.memberId }, clients, users, staying };
+      return {
+        removal,
+        connections,
+        facts: { ...facts, memberId: shown.memberId },
+        clients,
+        users,
+        staying,
+        isServing,
+      };
     },
     plan({ facts, users, staying }) {
       if (facts.guards.every(({ ok }) => ok)) guardClosingEndpoints(users, staying, disconnectClients);
       return facts;
     },
-    outline({ node: _, ...before }, { removal: { cluster } }) {
+    outline({ node: _, ...before }, { removal: { cluster }, isServing }) {
       const refusal = before.guards.find(({ ok }) => !ok)?.reason;
       return {
         steps:
@@ -94,6 +107,7 @@ export function removeMemberChange(
             ? [
                 `remove ${node} from the cluster (irreversible)`,
                 `revoke the certificates of ${node} (irreversible)`,
+                ...describeRevocationRestart(isServing ? ['the remaining members'] : []),
               ]
             : [],
         refusal,
@@ -107,6 +121,13 @@ export function removeMemberChange(
       };
     },
     async execute(facts, observed, operation) {
+      if (observed.isServing)
+        await operation.step('schedule the restart of the remaining members', () =>
+          scheduleRevocationRestart(
+            observed.removal.cluster.state,
+            observed.staying.map(({ name }) => name),
+          ),
+        );
       const outcome = await removeMember(observed.removal, observed.connections, facts, operation);
       // A member that is still listed needs its peer certificate to vote.
       if (outcome.kind !== 'removed') return outcome;
@@ -120,7 +141,7 @@ export function removeMemberChange(
   };
 }
 
-/** Needs no signer, and restarts no member. */
+/** Needs no signer. */
 async function revoke({
   removal: { cluster, node },
   connections,
