@@ -58,11 +58,11 @@ it('a restart between two observations resets the age', () => {
   expect(next.sinceMs).toBe(58_000);
 });
 
-function statusAfterPoll(nowMs: number, state = observed(), stored = {}) {
+function statusAfterPoll(nowMs: number, state = observed(), stored = {}, repair?: object) {
   const host = {
     clock: { now: () => new Date('2027-01-01T12:00:00Z') },
-    heal: { read: async () => ({ history: [], ...stored }), journal: async () => undefined },
-    store: { spec: async () => undefined },
+    heal: { read: async () => ({ history: [], ...stored }), journal: async () => repair },
+    store: { spec: async () => repair && { cluster: { bootstrapId: 'current' } } },
   };
   return healStatus('etcd0', host as never, {
     observationHistory: new ObservationHistory([]),
@@ -76,6 +76,13 @@ function statusAfterPoll(nowMs: number, state = observed(), stored = {}) {
 async function reportLines(nowMs: number, state = observed()) {
   return (await statusAfterPoll(nowMs, state)).seen.map(({ text }) => text);
 }
+
+it('a repair that a restore has overtaken is not reported', async () => {
+  const repairOf = async (bootstrapId: string) =>
+    (await statusAfterPoll(0, observed(), {}, { ...journal(), bootstrapId })).repair;
+  expect(await repairOf('current')).not.toBeNull();
+  expect(await repairOf('previous')).toBeNull();
+});
 
 it('a report starts with its age if the agent has stopped polling', async () => {
   expect((await reportLines(5_000))[0]).toContain('etcd.service is active');

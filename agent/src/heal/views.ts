@@ -144,8 +144,9 @@ export async function healStatus(node: string, host: AgentHost, healer: Healer):
     policy: assessment?.spec.healing ?? null,
     // The last poll may precede `heal resume` by seconds if members do not respond.
     pause: activePause(memory, host.clock.now().getTime()) ?? null,
+    // A restore ends the repair, but keeps its journal for an undo.
     repair:
-      journal === undefined
+      journal === undefined || journal.bootstrapId !== spec?.cluster.bootstrapId
         ? null
         : {
             id: journal.id,
