@@ -121,6 +121,8 @@ export function defineBackupGuideTests(): void {
     placeholders.FILE = /^fetched (\S+)/m.exec(`${fetched.stdout}${fetched.stderr}`)?.[1] ?? '';
     await replay.run('backup', 'snapshot verify FILE', { varies: numbers });
     await replay.run('backup', 'snapshot save /srv/backup --verify', { varies: numbers });
+    await replay.run('backup', 'snapshot fetch --to /srv/backup --keep 30');
+    await replay.run('backup', 'snapshot prune --keep 20');
   });
 
   test('a recovery file is created, verified and replaced', async () => {

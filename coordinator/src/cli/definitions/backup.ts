@@ -145,7 +145,7 @@ It exits with code 3 if the result is incomplete.`,
   'snapshot prune': defineSubcommand({
     summary: 'delete old snapshots that were saved on this host; scheduled ones follow snapshots.keep',
     options: {
-      keep: parsedOption('--keep <count>', 'number of snapshots to keep in each directory', parseWholeNumber),
+      keep: parsedOption('--keep <count>', 'number of snapshots to keep in each directory', atLeastOne),
       maxAgeMs: parsedOption(
         '--max-age <duration>',
         "delete snapshots older than this, except each directory's newest verified one",

@@ -88,7 +88,7 @@ export function restoredClusterView(
   const pausedPatroni = record.edited?.pausedPatroni ?? [];
   const previousData = operation.canUndo
     ? `the previous data is kept on every node; to roll back: ${coordinator()} restore undo`
-    : 'the previous data is kept on every node, in a quarantine beside or inside the data directory';
+    : 'any previous data is kept on its node, in a quarantine beside or inside the data directory';
   const view: CommandView = {
     document: {
       kind: 'Restore',

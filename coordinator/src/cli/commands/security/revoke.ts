@@ -45,9 +45,10 @@ export async function certsRevokeHandler(
       ? { restarted: [], pending: [] }
       : await closeRevokedConnections(context, { yes: true });
   const unreachable = stillMissed(missed, restart);
+  const subject = which === name ? name : `certificate ${which} of ${name}`;
   const view: CommandView = {
     document: { ...document, missed: namesOf(unreachable) },
-    table: `revoked: ${operator ? "the operator's previous certificates" : name}`,
+    table: `revoked: ${operator ? "the operator's previous certificates" : subject}`,
     exit: unreachable.length === 0 ? 'ok' : 'degraded',
     notes: [
       ...failedAgentNotes(unreachable, 'does not enforce the revocation yet'),

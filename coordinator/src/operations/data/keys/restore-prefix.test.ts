@@ -172,6 +172,7 @@ async function setUpWith(
 it.each([
   ['/size', { '/size': '1', '/size-max': '1' }, '/size --exact --revision 6 --overwrite\n'],
   ['/db1', { '/db1/a': '1', '/db10/a': '1' }, '/db1/ --revision 6 --overwrite\n'],
+  ['/db2', { '/db2': '1', '/db2/a': '1', '/db20/a': '1' }, '/db2/ --revision'],
 ])('refuses to write the siblings of %s', async (prefix, before, narrower) => {
   const { run, change, keys } = await setUpWith({ prefix }, before, {});
   await expect(run(change)).rejects.toMatchObject({

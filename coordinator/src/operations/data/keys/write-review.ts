@@ -8,6 +8,7 @@ import { isSiblingKey, siblingsOverride } from './plan/siblings.js';
 import { fullRestoreCommand, type KeyRestoreRequest } from './restore-request.js';
 
 const shownKeysMax = 5;
+const slash = 0x2f;
 
 /** Sorts the keys that a restore would write, as they stream past. */
 export class WriteReview {
@@ -16,6 +17,7 @@ export class WriteReview {
   private readonly objects = new KeySample();
   private readonly postgres = new KeySample();
   private hasOwnKey = false;
+  private hasOwnPath = false;
 
   constructor(private readonly request: KeyRestoreRequest) {
     this.prefix = parseEscapedKey(request.prefix);
@@ -31,6 +33,7 @@ export class WriteReview {
     if (source === undefined) return;
     const { key, value } = source;
     this.hasOwnKey ||= key.length === this.prefix.length;
+    this.hasOwnPath ||= key[this.prefix.length] === slash;
     if (!isWritten(pair, overwrite)) return;
     // The undo of a delete selects its keys by their revision.
     if (deleted === undefined && isSiblingKey(key, this.prefix)) this.siblings.add(key);
@@ -50,11 +53,17 @@ export class WriteReview {
   private checkSiblings(): Warning[] {
     const { prefix, withSiblings = false, dryRun } = this.request;
     if (this.siblings.count === 0) return [];
-    const narrower = this.hasOwnKey ? { exact: true } : { prefix: `${prefix}/` };
+    // If both a key and a path have this name, it takes two commands to restore them.
+    const narrower = [
+      ...(this.hasOwnPath || !this.hasOwnKey ? [{ prefix: `${prefix}/` }] : []),
+      ...(this.hasOwnKey ? [{ exact: true }] : []),
+    ];
     const harm = {
       what: `${prefix} has no final slash, so it matches other paths than ${prefix}/`,
       where: [this.siblings.text],
-      next: `${fullRestoreCommand({ ...this.request, ...narrower })}${dryRun ? ' --dry-run' : ''}`,
+      next: narrower
+        .map((form) => `${fullRestoreCommand({ ...this.request, ...form })}${dryRun ? ' --dry-run' : ''}`)
+        .join('\n'),
     };
     const isPreset = kubernetes.resetPrefixPresets.openshift.some((each) => each === prefix);
     return [refuseHarm(harm, siblingsOverride(withSiblings || isPreset))];

@@ -166,9 +166,11 @@ export function authRisks(facts: AuthFacts, review: AuthReview, etcd: EtcdVersio
     });
   const lockedOut = findNewlyLockedOut(facts, after);
   const canGrantNow = source === 'both' && lockedOut.every(({ lacks }) => lacks === 'user');
-  const next = canGrantNow
-    ? grantAccessAdvice(lockedOut)
-    : `to restore only an application's keys, and no users: ${coordinator()} data restore PREFIX --from SNAPSHOT`;
+  const withoutUsers =
+    source === 'requested'
+      ? 'to keep the current users, omit --restore-users'
+      : `to restore only an application's keys instead, and no users: ${coordinator()} data restore PREFIX --from SNAPSHOT`;
+  const next = canGrantNow ? grantAccessAdvice(lockedOut) : withoutUsers;
   for (const client of lockedOut)
     risks.push({ what: `an application would lose access: ${describeLockedOutClient(client)}`, next });
   for (const clash of clashes)

@@ -43,6 +43,14 @@ function refuses(of: RestoreFacts): string {
 }
 
 describe('a restore', () => {
+  it('offers no undo if most members have lost their data', () => {
+    const wiped = (name: string) => linked(name, { data: { kind: 'none' }, revision: undefined });
+    expect(restores(replaced(wiped('etcd2'))).isReversible).toBe(true);
+    expect(restores(facts({ nodes: [linked('etcd0'), wiped('etcd1'), wiped('etcd2')] })).isReversible).toBe(
+      false,
+    );
+  });
+
   it('of a snapshot larger than the quota is refused if the quota can be raised first, and otherwise only warns', () => {
     expect(refuses(replaced(linked('etcd2'), { quotaBytes: GiB }))).toContain('quota set 2GiB');
     expect(restores(facts({ quotaBytes: GiB })).warnings.join()).toContain('quota set 2GiB');

@@ -109,7 +109,7 @@ export interface RestorePlan {
   readonly bumpRevision: number;
   /** Whether the restore reuses revisions that clients have already seen. If so, watchers must be stopped first. */
   readonly goesBack: boolean;
-  /** False if foreign data has replaced so much of the cluster's data that the rest cannot form a quorum. */
+  /** False if so much of the cluster's data is gone, or replaced by foreign data, that the rest cannot form a quorum. */
   readonly isReversible: boolean;
   /** Messages describing the data that will be lost. */
   readonly losses: readonly string[];
@@ -151,8 +151,12 @@ export function planRestore(
   const raised =
     facts.bumpRevision === undefined ? 'above any revision that clients have seen' : `by ${bumpRevision}`;
   const { unmanaged = [] } = facts;
-  const members = facts.nodes.filter(({ name }) => !facts.removed.includes(name)).length;
-  const isReversible = members - unmanaged.filter(({ isForeign }) => isForeign).length >= quorum(members);
+  const members = facts.nodes.filter(({ name }) => !facts.removed.includes(name));
+  const withoutData = new Set([
+    ...unmanaged.filter(({ isForeign }) => isForeign).map(({ node }) => node),
+    ...members.filter((node) => node.kind === 'linked' && node.data.kind === 'none').map(({ name }) => name),
+  ]);
+  const isReversible = members.length - withoutData.size >= quorum(members.length);
   return {
     kind: 'restore',
     nodes,
