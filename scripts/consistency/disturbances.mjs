@@ -81,7 +81,10 @@ async function* movePeerPort(scene, node) {
 }
 
 async function* replaceMember({ coordinator }, node) {
-  await coordinator('member', 'remove', node, '--yes');
+  // Two members cannot restart without downtime, so the command leaves that pending and exits with 3.
+  await coordinator('member', 'remove', node, '--yes').catch((error) => {
+    if (!error.facts?.tail?.includes('restart --pending')) throw error;
+  });
   yield `${node} removed`;
   await coordinator('member', 'replace', node, '--yes');
   yield `${node} added`;

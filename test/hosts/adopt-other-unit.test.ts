@@ -1,4 +1,5 @@
 /** Adopts a cluster whose unit is not etcd.service and whose WAL has its own disk, including a node that fails. */
+
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
@@ -11,6 +12,7 @@ import { adoptOptions, inspectAndInit, installAgents, withoutAgent } from './lay
 import { hostConfigFootprint } from './layouts/footprint.js';
 import { kubesprayLayout } from './layouts/kubespray.js';
 import { endpointsHealthy, type UnmanagedCluster } from './layouts/layout.js';
+import { memberProcesses } from './layouts/scenario.js';
 import { WriterProcess } from './layouts/writer.js';
 
 const forcingDropIn = '/etc/systemd/system/etcd3.service.d/rescue.conf';
@@ -135,7 +137,7 @@ function adoptOtherUnit(lab: Lab): void {
     await coordinator(0, 'adopt', 'finish', '--yes');
     for (const verb of ['enable', 'restart'])
       expect((await first.run('systemctl', verb, 'etcd3')).stderr).toContain('masked');
-    expect(await first.must('ps', '-C', 'etcd', '-o', 'user=')).toBe('etcd');
+    expect(await memberProcesses(first)).toEqual([expect.stringMatching(/^etcd /)]);
     await coordinator(0, 'state', 'refresh');
     await writer.verify();
   });

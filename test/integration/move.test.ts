@@ -187,6 +187,9 @@ test('three nodes move to new addresses one at a time, even if apply is killed t
 });
 
 test("an application's last endpoint stays open until it has another, and Patroni's until it has restarted", async () => {
+  // All clients here have one address, so the connections of the earlier tests would count as the application's.
+  await world.close();
+  world = await HealingWorld.start({ version: rotatingEtcdVersion('3.5.30') });
   const { cluster, nodes } = world;
   const [first, second, third] = nodes as [TestNode, TestNode, TestNode];
   const withNewPorts = async (...moved: TestNode[]) => {

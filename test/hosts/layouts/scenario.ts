@@ -6,7 +6,10 @@ import type { AdoptionFixture } from './adoption.js';
 import { inspectAndInit, installAgents } from './agents.js';
 import type { ClusterLayout } from './layout.js';
 
-export const etcdPids = ({ lab }: AdoptionFixture) => lab.onAll((host) => host.must('pgrep', '-x', 'etcd'));
+export const etcdPids = ({ lab }: AdoptionFixture) =>
+  lab.onAll(async (host) =>
+    (await memberProcesses(host, 'pid')).map((line) => Number.parseInt(line, 10)).join('\n'),
+  );
 
 /** Builds the cluster. After every test of the suite, checks that no write has failed permanently or was lost. */
 export function startsCluster(adoption: AdoptionFixture, layout: ClusterLayout): void {
@@ -125,8 +128,14 @@ export async function expectNotTakenOver(adoption: AdoptionFixture): Promise<voi
   expect(await adoption.members()).toEqual(adoption.original);
 }
 
+/** Lists a field and the unit of each etcd, except one that tests a scheduled snapshot. */
+export async function memberProcesses(host: LabHost, field = 'user'): Promise<string[]> {
+  const lines = (await host.must('ps', '-C', 'etcd', '-o', `${field}=,unit=`)).split('\n');
+  return lines.filter((line) => !line.includes('etcd-temporary-'));
+}
+
 /** Checks that exactly one etcd runs, as the etcd user and under the agent's drop-in. */
 export async function expectManaged(host: LabHost): Promise<void> {
-  expect(await host.must('ps', '-C', 'etcd', '-o', 'user=,unit=')).toMatch(/^etcd +etcd\.service$/);
+  expect(await memberProcesses(host)).toEqual([expect.stringMatching(/^etcd +etcd\.service$/)]);
   expect(await host.must('systemctl', 'show', '-p', 'DropInPaths', 'etcd')).toContain('zz-etcd-agent.conf');
 }
