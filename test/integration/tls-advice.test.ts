@@ -140,9 +140,9 @@ test('a host that was away for a CA rotation, or only for its --finish step, is 
   await waitFor('the member to rejoin', hasJoined, 90_000, 2_000);
   const stale = await cluster.coordinator(['status']);
   expect(stale.code).toBe(3);
-  expect(stale.stdout).toMatch(/\[caOutdated\]\n(.+\n)* +etcd1 trusts a previous etcd CA$/m);
+  // The replacement has installed etcd's certificates and CAs, but not the agent's.
+  expect(stale.stdout).toMatch(/\[caOutdated\]\n +etcd1 trusts a previous agent CA$/m);
   expectExit(await runSuggestedCommand(stale), 0);
-  expectExit(await runSuggestedCommand(await cluster.must(['status']), '--yes'), 0);
   expect(output(await cluster.must(['status']))).not.toMatch(
     /outdated CA bundle|certs renew|--pending| recover\b/,
   );
