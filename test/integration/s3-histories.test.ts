@@ -52,7 +52,7 @@ describe.runIf(needs('s3'))('histories in a bucket', () => {
       const uploads = (await world.segments()).length;
       await etcdctl(cluster, 'user', 'delete', 'deleted');
       await waitFor('the next segment', async () => (await world.segments()).length > uploads, waitMs, 500);
-      const plan = await withKey('restore', source, '--until', 'end', '--dry-run');
+      const plan = await withKey('restore', source, '--until', 'end', '--restore-users', '--dry-run');
       expect(plan.stdout).toContain(`is revision ${revision},`);
       await etcdctl(cluster, 'user', 'add', 'later:password');
       const laterLease = (await cluster.etcdctl(['lease', 'grant', '600'])).stdout.split(' ')[1]!;
