@@ -158,7 +158,7 @@ function defineTests(lab: Lab): void {
     await second.powerCut();
     const removed = await type('sudo coordinator member remove etcd1');
     const command = printed(removed, /(?<=run instead: ).*/);
-    expect(await type(command)).toContain('Cluster trial lacks etcd1');
+    expect(await type(command, 3)).toContain('Cluster trial lacks etcd1');
     await type(`sed -i -E 's/(address: "?)etcd1/\\1${spare.address}/' cluster.yaml`);
     expect(await type(command)).toContain('Cluster trial now matches');
     await expectHealthy();
