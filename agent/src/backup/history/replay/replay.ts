@@ -5,7 +5,7 @@ import { truncate } from 'node:fs/promises';
 import type { SnapshotDigestResult } from '@etcd-agent/etcd';
 import { allocatedBytes, type LogSegment, readCompaction, readSegmentFile } from '@etcd-agent/etcd';
 import { appendAt, collectGarbage, linuxFiles, readChunks } from '@etcd-agent/platform';
-import { formatBytes, type ReplayTarget } from '@etcd-agent/protocol';
+import { etcdReserveBytes, formatBytes, type ReplayTarget, restoreReserveBytes } from '@etcd-agent/protocol';
 import type { BaseSnapshot } from '../archive/layout.js';
 import { defragment } from './defragment.js';
 import { feedLogEntries } from './feed.js';
@@ -104,7 +104,10 @@ export async function requireSpace(
   const isRestored = quotaBytes !== undefined;
   // The result may be followed by an edited copy and by the restored data.
   const copies = isRestored ? 3 : 2;
-  const neededBytes = reserveBytes + Math.max(bytes, followerWalBytes + copies * expectedBytes);
+  const replayBytes = reserveBytes + Math.max(bytes, followerWalBytes + copies * expectedBytes);
+  // A restore must also leave etcd its reserve.
+  const restoreBytes = isRestored ? expectedBytes + restoreReserveBytes + etcdReserveBytes(expectedBytes) : 0;
+  const neededBytes = Math.max(replayBytes, restoreBytes);
   throw new Error(
     `${directory} has too little space for the replay; free up disk space until ${formatBytes(neededBytes)} is free there${isRestored ? ', and for a restore, as much on the other nodes' : ''}`,
   );
