@@ -7,9 +7,9 @@ import type { CommandContext } from '../../../base/context.js';
 import type { ExitCodeName } from '../../../base/failure.js';
 import { type CommandView, withUnmet } from '../../../base/view.js';
 import { failedAgentNotes } from '../../../cluster/agents/query-agents.js';
-import { describeRevocationRestart } from '../../../cluster/specs/plan/pending-restart.js';
 import type { PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
 import {
+  describeRemovalRestart,
   type RemovalRevocation,
   removeMemberChange,
 } from '../../../operations/change/members/remove-change.js';
@@ -30,13 +30,11 @@ export async function memberRemoveHandler(
 ): Promise<CommandView> {
   const outcome = await runChange(context, removeMemberChange(context, node, flags.disconnectClients), {
     ...flags,
-    preview: ({ guards }, { clients, staying, isServing }) =>
+    preview: ({ guards }, observed) =>
       [
         safetyCheckTable(guards),
-        ...describeRevocationRestart(isServing ? ['the remaining members'] : []).map(
-          (step) => `then ${step}`,
-        ),
-        ...connectedClientNotes(clients, staying),
+        ...describeRemovalRestart(observed).map((step) => `then ${step}`),
+        ...connectedClientNotes(observed.clients, observed.staying),
       ].join('\n'),
   });
   const { clients, staying, facts } = outcome.observed;

@@ -2,7 +2,10 @@ import { memberId } from '@etcd-agent/etcd';
 import { LinkError } from '@etcd-agent/protocol';
 import { beforeEach, expect, it, vi } from 'vitest';
 import { ResponseLostError } from '../../../cluster/link/dial-error.js';
-import { nodesWithRevokedConnections } from '../../../cluster/revocation/open-connections.js';
+import {
+  nodesWithRevokedConnections,
+  scheduleRevocationRestart,
+} from '../../../cluster/revocation/open-connections.js';
 import { updateLedger } from '../../../store/ca/ledger/ledger.js';
 import * as authorities from '../../../store/ca/signing-authority.js';
 import { type RunningCluster, runningCluster, unaudited } from '../../../testing/running-cluster.js';
@@ -51,6 +54,22 @@ it.each([
   await cluster.run(change());
   expect([cluster.node('n0').revoked?.peer, cluster.node('n1').revoked?.peer]).toEqual([revoked, revoked]);
   expect(await nodesWithRevokedConnections(cluster.state)).toEqual([]);
+});
+
+it('the removal of a lost host announces a restart that is already pending', async () => {
+  await scheduleRevocationRestart(cluster.state, ['n1', 'n2']);
+  cluster.node('n2').set({ isUp: false, isAgentUp: false });
+  const { steps } = await cluster.run(change(), { dryRun: true });
+  expect(steps.at(-1)).toMatch(/^restart n1\b/);
+});
+
+it('a refused removal schedules no restart, and keeps an earlier one', async () => {
+  await scheduleRevocationRestart(cluster.state, ['n1']);
+  cluster.setAll({
+    handlers: { 'member.remove': ({ dryRun }) => (dryRun ? { removed: false, guards: [] } : refusal) },
+  });
+  await cluster.run(change());
+  expect(await nodesWithRevokedConnections(cluster.state)).toEqual(['n1']);
 });
 
 it('a member that was replaced during the prompt is kept', async () => {

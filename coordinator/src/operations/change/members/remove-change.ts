@@ -16,7 +16,11 @@ import {
   recordInstalledCertificates,
   revokeNodeCertificates,
 } from '../../../cluster/revocation/node-ledger.js';
-import { scheduleRevocationRestart } from '../../../cluster/revocation/open-connections.js';
+import {
+  nodesWithRevokedConnections,
+  recordClosedConnections,
+  scheduleRevocationRestart,
+} from '../../../cluster/revocation/open-connections.js';
 import {
   type RemainingAccess,
   remainingAccessOfRemoved,
@@ -43,6 +47,8 @@ export interface RemovalObservation {
   readonly staying: readonly NodeAddress[];
   /** A lost host has no open connections, so only the removal of a serving member restarts the others. */
   readonly isServing: boolean;
+  /** The remaining members that an earlier revocation, or an interrupted run, has yet to restart. */
+  readonly pendingRestarts: readonly string[];
 }
 
 export interface RemovalRevocation extends RemainingAccess {
@@ -85,6 +91,7 @@ export function removeMemberChange(
       const isServing = members.some((member) => member.node === node && member.healthy);
       shown ??= facts;
       const staying = desiredNodes(cluster.nodeAddresses, record).filter(({ name }) => name !== node);
+      const pending = await nodesWithRevokedConnections(cluster.state);
       return {
         removal,
         connections,
@@ -93,13 +100,15 @@ export function removeMemberChange(
         users,
         staying,
         isServing,
+        pendingRestarts: pending.filter((name) => name !== node),
       };
     },
     plan({ facts, users, staying }) {
       if (facts.guards.every(({ ok }) => ok)) guardClosingEndpoints(users, staying, disconnectClients);
       return facts;
     },
-    outline({ node: _, ...before }, { removal: { cluster }, isServing }) {
+    outline({ node: _, ...before }, observed) {
+      const { cluster } = observed.removal;
       const refusal = before.guards.find(({ ok }) => !ok)?.reason;
       return {
         steps:
@@ -107,7 +116,7 @@ export function removeMemberChange(
             ? [
                 `remove ${node} from the cluster (irreversible)`,
                 `revoke the certificates of ${node} (irreversible)`,
-                ...describeRevocationRestart(isServing ? ['the remaining members'] : []),
+                ...describeRemovalRestart(observed),
               ]
             : [],
         refusal,
@@ -121,14 +130,17 @@ export function removeMemberChange(
       };
     },
     async execute(facts, observed, operation) {
-      if (observed.isServing)
+      const { removal, staying, isServing, pendingRestarts } = observed;
+      const { state } = removal.cluster;
+      const scheduled = staying.map(({ name }) => name).filter((name) => !pendingRestarts.includes(name));
+      if (isServing)
         await operation.step('schedule the restart of the remaining members', () =>
-          scheduleRevocationRestart(
-            observed.removal.cluster.state,
-            observed.staying.map(({ name }) => name),
-          ),
+          scheduleRevocationRestart(state, scheduled),
         );
-      const outcome = await removeMember(observed.removal, observed.connections, facts, operation);
+      const outcome = await removeMember(removal, observed.connections, facts, operation);
+      // Nothing was revoked, and a later removal schedules the restart again.
+      if (outcome.kind === 'changed' || outcome.kind === 'stillThere')
+        await recordClosedConnections(state, scheduled);
       // A member that is still listed needs its peer certificate to vote.
       if (outcome.kind !== 'removed') return outcome;
       const revocation = await operation.step(`revoke the certificates of ${node}`, () => revoke(observed));
@@ -139,6 +151,10 @@ export function removeMemberChange(
       after: { ...after, outcome: kind },
     }),
   };
+}
+
+export function describeRemovalRestart({ isServing, pendingRestarts }: RemovalObservation): string[] {
+  return describeRevocationRestart(isServing ? ['the remaining members'] : pendingRestarts);
 }
 
 /** Needs no signer. */
