@@ -45,9 +45,11 @@ export function failedStageView(
   resume: string,
 ): { table: string; exit: ExitCodeName; notes: OutputNote[] } {
   const { stages } = stagesDocument(outcome);
+  const exit = outcome.error instanceof Failure ? outcome.error.parts.exit : 'failed';
+  const labels = { done: 'done', pending: 'pending', failed: exit === 'degraded' ? 'incomplete' : 'failed' };
   return {
-    table: stages.map(({ name, status }) => `${name}: ${status}`).join('\n'),
-    exit: outcome.error instanceof Failure ? outcome.error.parts.exit : 'failed',
+    table: stages.map(({ name, status }) => `${name}: ${labels[status]}`).join('\n'),
+    exit,
     notes: [formatFailure(outcome.error).text.trimEnd(), ...outcome.notes, `to resume: ${resume}`],
   };
 }

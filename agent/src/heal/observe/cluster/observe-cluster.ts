@@ -273,16 +273,16 @@ export async function readPermission(
 }
 
 /**
- * Fetches the alarm list from the first member that responds. Use sparingly, because on etcd 3.3 each request is written to the
- * raft log.
+ * Fetches the alarm list from the first member that responds. Use sparingly, because on etcd 3.3 each request is
+ * written to the raft log.
  */
 export async function readAlarms(endpoints: readonly EndpointObservation[]): Promise<readonly Alarm[]> {
   return (await queryServing(endpoints, (admin) => admin.alarms())) ?? [];
 }
 
 /**
- * Queries one member that has just served a read, and all others at once if that fails. The quorum may have been lost since,
- * and a timeout on each member in turn would delay a start.
+ * Queries one member that has just served a read, and all others at once if that fails. The quorum may have been
+ * lost since, and a timeout on each member in turn would delay a start.
  */
 async function queryServing<T>(
   endpoints: readonly EndpointObservation[],

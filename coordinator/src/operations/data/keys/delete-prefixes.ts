@@ -132,7 +132,7 @@ export function undoDeletionNotes(
       .filter(({ keys }) => keys > 0)
       .map(
         ({ prefix, siblings }) =>
-          `undo: ${dataRestoreCommand(prefix)} --from ${shellQuote(file)}${siblings ? ' --with-siblings' : ''}   # restores only these keys, except leased ones`,
+          `undo: ${dataRestoreCommand(prefix)} --from ${shellQuote(file)}${siblings ? ' --with-siblings' : ''}   # restores only these keys, except leased ones and Patroni's election keys`,
       ),
     `undo: ${coordinator()} restore ${shellQuote(file)}   # restores all data as of revision ${revision}; any later writes are lost`,
   ];

@@ -27,7 +27,7 @@ export function refuseRisks(what: string, risks: readonly Risk[], force: boolean
       {
         what: force ? '--force accepts these risks:' : what,
         where: risks.map((risk) => risk.what),
-        next: [...new Set(risks.map(({ next }) => next)), 'then run the same command again'].join('\n'),
+        next: [...new Set(risks.map(({ next }) => next)), 'then run the command again'].join('\n'),
       },
       { flag: '--force', isGiven: force, effect: 'accepts these risks' },
     ),
