@@ -180,6 +180,13 @@ test('a forecast counts the working copies as free, and names the backups that t
   expect(await store.list()).toContainEqual(newest);
 });
 
+test('a forecast names the newest backup if its successor lacks so little space that it may fit', async () => {
+  const { node, store, newest, budget } = await setUp();
+  node.freeBytes = snapshotReserveBytes(dbSizeBytes, 0) - 58 * 1024 ** 2;
+  const { displaced } = await budget.forecast({ addedBytes: 0, dbSizeBytes });
+  expect(displaced).toContainEqual({ kind: 'snapshot', path: store.pathOf(newest) });
+});
+
 test("a forecast counts a running test restore's files as free", async () => {
   const { node, snapshots, budget } = await setUp();
   const request = { addedBytes: 0, dbSizeBytes };

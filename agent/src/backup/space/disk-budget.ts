@@ -37,6 +37,11 @@ import { type FreeSpaceRequirements, planDiskCleanup, totalBytes } from './plan/
 import { retentionShortfall } from './plan/retention-shortfall.js';
 
 const intervalMs = 60_000;
+/**
+ * A forecast can underestimate the space by this much. It counts the database three times, each with up to 16 MiB that
+ * bbolt has only reserved, and other files change meanwhile.
+ */
+const forecastErrorBytes = 96 * 1024 ** 2;
 
 export class DiskBudget implements SpaceBudget {
   reclaimableBytes = 0;
@@ -93,7 +98,7 @@ export class DiskBudget implements SpaceBudget {
       const newestBytes = totalBytes(snapshots.filter(({ retention }) => retention === 'protected'));
       const removable = [...backups, ...quarantines].filter(({ retention }) => retention !== 'protected');
       const spareBytes = freeBytes + totalBytes(removable) - needs.snapshotBytes;
-      const isReplaced = spec.snapshots !== undefined && spareBytes >= 0;
+      const isReplaced = spec.snapshots !== undefined && spareBytes >= -forecastErrorBytes;
       const before = planDiskCleanup(freeBytes, [...backups, ...quarantines], {
         ...needs,
         archiveBytes: 0,
