@@ -112,7 +112,7 @@ describe('certificates', () => {
   });
 
   test('are renewed by a routine apply when they are due', async (context) => {
-    const world = await startWorld(context, '8m');
+    const world = await startWorld(context, '480s');
     const before = serials(world);
     await waitFor(
       'the renewal to be due',
@@ -125,7 +125,7 @@ describe('certificates', () => {
   });
 
   test('are renewed together with an expiring CA, which members load on restart', async (context) => {
-    const world = await startWorld(context, '9m', '9m');
+    const world = await startWorld(context, '540s', '540s');
     const { cluster } = world;
     const previous = await cluster.etcdctlVariables();
     const copies = Object.entries(previous).map(([name, path]) => {
