@@ -4,11 +4,10 @@ import { rerunCommand } from '../../../base/advice/suggested-commands.js';
 import { refuseHarm, type Warning, warning } from '../../../base/advice/warning.js';
 import { parseEscapedKey } from './key-text.js';
 import { isWritten, type SourceAndLiveKey } from './plan/restore-plan.js';
-import { isSiblingKey, siblingsOverride } from './plan/siblings.js';
+import { isSiblingKey, siblingsOverride, slash } from './plan/siblings.js';
 import { fullRestoreCommand, type KeyRestoreRequest } from './restore-request.js';
 
 const shownKeysMax = 5;
-const slash = 0x2f;
 
 /** Sorts the keys that a restore would write, as they stream past. */
 export class WriteReview {
