@@ -94,7 +94,7 @@ test('a foreign etcd 3.4 snapshot is restored with a warning and without its NOS
   const file = await foreignSnapshot('3.4.23', world.cluster.dir, keys, { full: true });
   const outcome = await world.restoreOf(file);
   expect(outcome.code, describeOutcome(outcome)).toBe(0);
-  expect(outcome.stderr).toMatch(/warning: .* the snapshot is from another cluster/);
+  expect(outcome.stderr).toMatch(/warning: the snapshot is from another cluster/);
   await world.settled();
   expect(await world.keys()).toBe('foreign/a\nof 3.4\nforeign/b\ntoo\n');
   await world.put('after/a', 'is taken');
