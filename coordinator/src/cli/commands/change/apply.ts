@@ -66,9 +66,7 @@ export async function applyHandler(
     const view = await withRenewalTimerNote(context, applyResultView(plan, observed, outcome.result!, file));
     const nodes = [...remove, ...plan.dropped];
     const isConfirmed = yes || plan.removeLast.length > 0;
-    return nodes.length === 0
-      ? view
-      : withRemovedNodesRevoked(context, view, { nodes, yes: isConfirmed, disconnectClients, noRestart });
+    return withRemovedNodesRevoked(context, view, { nodes, yes: isConfirmed, disconnectClients, noRestart });
   }
   const needsHosts =
     observed.record === undefined && (await readLostClusterRecord(observed.cluster.state)) !== undefined;

@@ -64,12 +64,11 @@ export async function convergeHandler(
   if (!isConverged || flags.dryRun) return result;
   const noted = await withRenewalTimerNote(context, result);
   const removal = {
-    nodes: flags.remove,
+    nodes: [...new Set([...flags.remove, ...outcome.plan.dropped])],
     yes: flags.yes || outcome.done > 0,
     disconnectClients: flags.disconnectClients,
   };
-  const view =
-    flags.remove.length + outcome.done === 0 ? noted : await withRemovedNodesRevoked(context, noted, removal);
+  const view = await withRemovedNodesRevoked(context, noted, removal);
   if (!(await isRenewalDue(context))) return view;
   const renewed = await withCertificateRenewal(context, view);
   return (await isRenewalDue(context))

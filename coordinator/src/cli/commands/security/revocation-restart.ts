@@ -38,12 +38,16 @@ interface Removal extends RestartConsent {
   readonly noRestart?: boolean;
 }
 
-/** For a command that removes nodes from the topology, also if it only resumes that. */
+/**
+ * For a command that removes nodes from the topology, also if it only resumes that. Without such nodes, a pending restart
+ * is left to `restart --pending`, because the plan has not announced it.
+ */
 export async function withRemovedNodesRevoked(
   context: CommandContext,
   view: CommandView,
   { nodes, noRestart = false, ...consent }: Removal,
 ): Promise<CommandView> {
+  if (nodes.length === 0) return view;
   const cluster = await openCluster(context.stateDir);
   const removed = nodes.filter((node) => !cluster.nodeAddresses.some(({ name }) => name === node));
   const { unmet, warnings } = await remainingAccessOfRemoved(cluster, removed);

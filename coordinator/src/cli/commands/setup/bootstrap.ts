@@ -53,7 +53,7 @@ export async function bootstrapHandler(
           : { ...view, notes: [`${left.join(', ')} has left the cluster`, ...notes, ...(view.notes ?? [])] };
       return withRemovedNodesRevoked(context, withUnmet(shown, unmet), {
         nodes: left,
-        yes: flags.yes || left.length > 0,
+        yes: true,
         disconnectClients: flags.disconnectClients,
       });
     }

@@ -80,6 +80,8 @@ export type ConvergeStage = ChangeStage & {
 
 export interface ConvergePlan extends StagedPlan<ConvergeStage> {
   readonly removed: readonly string[];
+  /** The nodes that the stages remove from the topology. */
+  readonly dropped: readonly string[];
   readonly skipped: readonly string[];
   readonly warnings: readonly string[];
 }
@@ -141,6 +143,10 @@ export function planConvergeStages(facts: ConvergeFacts): ConvergePlan {
     stages,
     confirmation,
     removed: facts.removed,
+    dropped: [
+      ...[settings, additions].flatMap((each) => (each?.plan.kind === 'live' ? each.plan.dropped : [])),
+      ...(facts.leaving ?? []),
+    ],
     skipped: facts.skipped ?? [],
     warnings: facts.warnings,
   };
