@@ -90,6 +90,9 @@ function defineTests(lab: Lab): void {
     await converge([etcd0, etcd1, etcd2]);
     world = new HostsWorld(lab, [etcd0, etcd1, etcd2]);
     await task(() => lab.expect(0, 'webhook', 'test'));
+    // A reboot that interrupts the cluster's very first snapshot degrades it until the next attempt.
+    const status = async () => (await lab.coordinator(['status'])).stdout;
+    await expect.poll(status, { timeout: waitMsMax, interval: 2_000 }).toMatch(/the newest is \S+ old/);
   });
 
   test("the leader's host reboots and keeps its member", () =>
