@@ -319,6 +319,11 @@ test.each(['heal', 'watch'] as const)(
   },
 );
 
+test('a member that the agent is about to start is not reported with the shortest delay', () => {
+  const starting = observed(stoppedState({ kind: 'inactive', stoppedCleanly: false, forMs: 1_000 }));
+  expect(findings(starting, { waiting: [] }).repairBlocked).toMatchObject([{ delayMsMin: 30_000 }]);
+});
+
 test('a drain mutes the absence of its node, and nothing else', () => {
   expect(present({ ...hostDown, ...drainOf('etcd3') })).toEqual([]);
   expect(present({ ...hostDown, ...drainOf('etcd1') })).toEqual(['nodeUnreachable etcd3']);

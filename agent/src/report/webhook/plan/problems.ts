@@ -58,6 +58,8 @@ export type ProblemChecks = Readonly<Record<ProblemType, Check>>;
 const repairMsMax = 30 * 60_000;
 /** A running member that serves no reads may be slow, and that verdict takes time. */
 const slowVerdictMsMax = 90_000;
+/** An ordinary start, as after a drain, first checks the WAL and the database. */
+const startMsMax = 30_000;
 
 const stalledDisk = fromWaits('diskStalled', (node) => `a disk on ${node} is stalled`);
 
@@ -262,7 +264,10 @@ function blockedRepair({ observed, waiting, repairMs }: ProblemInputs): Check {
     );
   if (isRunning && (latency.own.slow !== null || isLeaderAtFault)) return 'unknown';
   // A member that stays down needs an operator even if the agent keeps trying.
-  return problem(waits[0]?.reason ?? 'etcd is not serving requests', isRunning ? slowVerdictMsMax : 0);
+  return problem(
+    waits[0]?.reason ?? 'etcd is not serving requests',
+    isRunning ? slowVerdictMsMax : startMsMax,
+  );
 }
 
 function slowMember({ localNode, latency }: ObservedState): Check {
