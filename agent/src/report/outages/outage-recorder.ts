@@ -23,7 +23,7 @@ import type { AgentHost } from '../../host/agent-host.js';
 import { StateFile } from '../../host/state/state-file.js';
 import { mayBeClusterOutage } from './plan/cluster-outages.js';
 import { evidenceOfReport, reportOfEvidence } from './plan/outage-evidence.js';
-import { ownSample, type Probe, peerProbes } from './plan/outage-sample.js';
+import { ownSample, type Probe, peerProbes, voterCount } from './plan/outage-sample.js';
 import { type Interval, OwnOutages } from './plan/own-outages.js';
 import { PeerOutages } from './plan/peer-outages.js';
 import { type Boot, type OutageMemory, resumeOutage } from './plan/resume-outage.js';
@@ -114,7 +114,7 @@ export class OutageRecorder {
   }
 
   add({ observation, observed, plan }: HealAssessment): void {
-    const { localNode, cluster, service } = observed;
+    const { localNode, service } = observed;
     const endpoint = observation.endpoints.find(({ node }) => node === localNode.node);
     if (endpoint === undefined || localNode.removedBy !== undefined) {
       this.forget(localNode.node);
@@ -141,8 +141,7 @@ export class OutageRecorder {
     for (const ended of this.peers.add(probes, sample)) this.record(ended);
     this.trackLeader(endpoint, sample, observed);
     // An outage keeps the size that the cluster had when it began, although a repair removes the member.
-    if (cluster.kind === 'known' && this.openReports().length === 0)
-      this.voters = Math.max(1, cluster.members.filter(({ role }) => role === 'voter').length);
+    if (this.openReports().length === 0) this.voters = voterCount(observed) ?? this.voters;
     if (plan.decision && transferSteps.includes(plan.decision.step.kind))
       this.expect(`the agent's rule ${plan.decision.rule}`);
     this.save();

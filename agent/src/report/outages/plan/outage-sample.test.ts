@@ -1,10 +1,10 @@
 import type { MemberStatus } from '@etcd-agent/etcd';
-import { expect, test } from 'vitest';
+import { assert, expect, test } from 'vitest';
 import type { EndpointObservation } from '../../../heal/observe/cluster/observe-cluster.js';
 import type { ObservedState } from '../../../heal/plan/observed-state.js';
 import { observed, stoppedState } from '../../../heal/plan/testdata/observed-states.js';
 import { localNode } from '../../../heal/plan/testdata/plan-assertions.js';
-import { ownSample } from './outage-sample.js';
+import { ownSample, voterCount } from './outage-sample.js';
 import { OwnOutages } from './own-outages.js';
 
 const status = { leader: 'none', errors: [], revision: '7' } as unknown as MemberStatus;
@@ -51,4 +51,13 @@ test('a host whose address has changed records that, whether or not its etcd res
 test('a single failed poll is still no outage', () => {
   expect(recorded(observed(), [135])).toBeUndefined();
   expect(recorded(readdressed, [135])).toBeUndefined();
+});
+
+test('a member that has just been removed does not take the others for the whole cluster', () => {
+  const state = observed();
+  assert(state.cluster.kind === 'known');
+  const members = state.cluster.members.filter(({ id }) => id !== state.localNode.memberId);
+  expect(members).toHaveLength(2);
+  expect(voterCount(state)).toBe(3);
+  expect(voterCount({ ...state, cluster: { ...state.cluster, members } })).toBeUndefined();
 });

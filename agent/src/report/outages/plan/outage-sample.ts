@@ -4,7 +4,7 @@ import type {
   ClusterObservation,
   EndpointObservation,
 } from '../../../heal/observe/cluster/observe-cluster.js';
-import { hasEtcdProcess } from '../../../heal/plan/conditions.js';
+import { hasEtcdProcess, localMemberId } from '../../../heal/plan/conditions.js';
 import type { ObservedState } from '../../../heal/plan/observed-state.js';
 import type { NamedCause } from './outage-cause.js';
 
@@ -96,4 +96,15 @@ function signOf(
     return { cause: 'unresponsive', detail: pressure.join() };
   const symptom = own.status === undefined ? 'etcd did not respond' : 'reads failed';
   return { cause: 'unknown', detail: [symptom, ...pressure].join('; ') };
+}
+
+/**
+ * Returns undefined if the member list is unknown or lacks this member. After its removal from a cluster of three, the
+ * member's own exit would otherwise count as the loss of one of two voters.
+ */
+export function voterCount(observed: ObservedState): number | undefined {
+  const { cluster } = observed;
+  if (cluster.kind !== 'known' || !cluster.members.some(({ id }) => id === localMemberId(observed)))
+    return undefined;
+  return Math.max(1, cluster.members.filter(({ role }) => role === 'voter').length);
 }
