@@ -3,7 +3,7 @@
  * either finish without harm, or ask for an amount that is then enough. The tests run in order.
  */
 import { execFileSync } from 'node:child_process';
-import { readdirSync, rmSync, statfsSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync, statfsSync } from 'node:fs';
 import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
@@ -38,6 +38,14 @@ const backupsOf = (node: TestNode) =>
 function spaceOf({ dir }: TestNode) {
   const { bavail, blocks, bsize } = statfsSync(dir);
   return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+}
+
+function isTestingSnapshot({ stateDir }: TestNode): boolean {
+  const work = join(stateDir, 'snapshots', '.etcd-agent-work');
+  const trial = join(work, 'trial');
+  return (
+    existsSync(join(work, 'incoming', 'own.part')) || (existsSync(trial) && readdirSync(trial).length > 0)
+  );
 }
 
 function leaveFree(node: TestNode, bytes: number): void {
@@ -147,8 +155,17 @@ describe.runIf(needs('root'))('nearly full disks', () => {
   });
 
   describe.each([60, 85, 95])('at %i percent', (percent) => {
-    const fill = () => {
-      for (const node of cluster.nodes) leaveFree(node, (spaceOf(node).totalBytes * (100 - percent)) / 100);
+    // A running test restore has checked its space already, and would fill what is left.
+    const fill = async () => {
+      for (const node of cluster.nodes) {
+        await waitFor(
+          `the end of the test restore on ${node.name}`,
+          () => !isTestingSnapshot(node),
+          waitMs,
+          500,
+        );
+        leaveFree(node, (spaceOf(node).totalBytes * (100 - percent)) / 100);
+      }
     };
 
     test('dry runs of a point-in-time restore leave nothing behind', async () => {
@@ -161,7 +178,7 @@ describe.runIf(needs('root'))('nearly full disks', () => {
       await waitForRecoveryWindows(cluster, await putKey(cluster, '/other'));
       const revision = await putKey(cluster, '/key', 'later');
       await waitForRecoveryWindows(cluster, revision);
-      fill();
+      await fill();
       for (const until of [revision, revision - 1]) {
         await runWithAdvisedSpace('restore', '--until', String(until), '--dry-run');
         expect(workingFiles()).toEqual([]);
@@ -169,16 +186,16 @@ describe.runIf(needs('root'))('nearly full disks', () => {
     }, 900_000);
 
     test('a restore and its undo delete only the backups that their plans name', async () => {
-      fill();
+      await fill();
       await replaceData('saved', 'restore', saved);
-      fill();
+      await fill();
       await replaceData('later', 'restore', 'undo');
     }, 900_000);
 
     test('a recovery leaves a cluster that can write', async () => {
       await cluster.must(['heal', 'pause', '--for', '30m', '--reason', 'test']);
       await Promise.all(['etcd1', 'etcd2'].map((name) => wipeDataDir(cluster.node(name), 'killed')));
-      fill();
+      await fill();
       await replaceData('later', 'recover');
       await cluster.must(['heal', 'resume']);
       const pids = cluster.etcdPids();
