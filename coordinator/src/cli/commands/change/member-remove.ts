@@ -58,7 +58,7 @@ export async function memberRemoveHandler(
   const revocation = outcome.kind === 'done' ? outcome.result.revocation : undefined;
   if (revocation === undefined) return shown;
   const revoked = withRevocation(shown, node, revocation);
-  // This also finishes the restart of an interrupted run, whose member no longer serves.
+  if (describeRemovalRestart(outcome.observed).length === 0) return revoked;
   const consent = { yes: true, disconnectClients: flags.disconnectClients };
   return withRevocationRestart(revoked, await closeRevokedConnections(context, consent));
 }

@@ -56,11 +56,13 @@ it.each([
   expect(await nodesWithRevokedConnections(cluster.state)).toEqual([]);
 });
 
-it('the removal of a lost host announces a restart that is already pending', async () => {
+it('the removal of a stopped member finishes a pending restart only if it resumes', async () => {
   await scheduleRevocationRestart(cluster.state, ['n1', 'n2']);
   cluster.node('n2').set({ isUp: false, isAgentUp: false });
-  const { steps } = await cluster.run(change(), { dryRun: true });
-  expect(steps.at(-1)).toMatch(/^restart n1\b/);
+  const lastStep = async () => (await cluster.run(change(), { dryRun: true })).steps.at(-1);
+  expect(await lastStep()).toMatch(/^revoke/);
+  await cluster.editRecord({ unwanted: ['n2'] });
+  expect(await lastStep()).toMatch(/^restart n1\b/);
 });
 
 it('a refused removal schedules no restart, and keeps an earlier one', async () => {

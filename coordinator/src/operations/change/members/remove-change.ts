@@ -153,8 +153,15 @@ export function removeMemberChange(
   };
 }
 
-export function describeRemovalRestart({ isServing, pendingRestarts }: RemovalObservation): string[] {
-  return describeRevocationRestart(isServing ? ['the remaining members'] : pendingRestarts);
+export function describeRemovalRestart({
+  removal,
+  isServing,
+  pendingRestarts,
+}: RemovalObservation): string[] {
+  if (isServing) return describeRevocationRestart(['the remaining members']);
+  // Only a resumed removal finishes a pending restart. That of a lost host must not wait for an earlier command's.
+  const isResumed = removal.record.unwanted.includes(removal.node);
+  return describeRevocationRestart(isResumed ? pendingRestarts : []);
 }
 
 /** Needs no signer. */
