@@ -140,7 +140,10 @@ test('a removed node loses access with every certificate it had, and can join ag
   expect(await accepting([...previous, ...ofNode(node)])).toEqual([0, 0, 0, 0, 0, 0, 3, 3, 3]);
   expect(ofNode(node).filter(({ key }) => previous.some((each) => each.key === key))).toEqual([]);
   expect(movedDataDirs(node)).toHaveLength(1);
-  // With three members again, bootstrap has performed the pending restart.
+  // The plan of bootstrap does not list the pending restart, so `status` must lead to it.
+  await watch.expectServed();
+  expect((await cluster.must(['status'])).stdout).toContain('restart --pending');
+  await cluster.must(['restart', '--pending', '--yes']);
   await watch.expectClosed();
 });
 
