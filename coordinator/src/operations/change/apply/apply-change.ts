@@ -17,6 +17,7 @@ import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { refuseDuringRestore } from '../../../cluster/record/unfinished-restore.js';
+import { nodesWithRevokedConnections } from '../../../cluster/revocation/open-connections.js';
 import type { SecretConfig } from '../../../cluster/secrets/agent-secrets.js';
 import { nodesWithLostSpec, type PublishSpecsResult } from '../../../cluster/specs/publish-specs.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
@@ -384,6 +385,7 @@ async function observeApply(
       plaintextUsers,
       lostSpec: nodesWithLostSpec(record, connections),
       undelivered: await nodesWithUndeliveredUpdate(record, connections),
+      revocationRestarts: await nodesWithRevokedConnections(state),
       absent: names.filter((name) => !enrolled.has(name)),
     },
     clientNotes: [

@@ -1,12 +1,14 @@
 /** Tests the plans that `apply` derives from the state of a running cluster. */
 
 import { beforeEach, expect, it } from 'vitest';
+import { scheduleRevocationRestart } from '../../../cluster/revocation/open-connections.js';
 import { etcdTuningOf } from '../../../store/topology/schema/etcd-settings.js';
 import { ownIncarnationId } from '../../../testing/bootstrap-scenarios.js';
 import { type RunningCluster, runningCluster, topologyOf } from '../../../testing/running-cluster.js';
 import { threeNodeTopology } from '../../../testing/topologies.js';
 import { applyChange } from './apply-change.js';
 import type { ApplyRequest } from './plan/apply-facts.js';
+import { describeApplySteps } from './plan/plan-apply.js';
 
 let cluster: RunningCluster;
 beforeEach(async () => {
@@ -174,6 +176,18 @@ it('a restart that was already pending is included only on request', async () =>
   expect(await plan(base)).toMatchObject({ restarts: ['n1'] });
   expect(await plan(base, { restartsPending: false })).toMatchObject({ restarts: [] });
   expect(await plan(tuned, { restartsPending: false })).toMatchObject({ restarts: ['n0', 'n1', 'n2'] });
+});
+
+it("the removal of a lost host lists an earlier revocation's restart, which it finishes", async () => {
+  loseHost('n2');
+  const request = { file: 'c.yaml', remove: [], canary: undefined, restartsPending: true };
+  const lastStep = async (text: string, noRestart = false) =>
+    describeApplySteps(await plan(text), { ...request, noRestart }).at(-1);
+  expect(await lastStep(withoutN2)).toMatch(/^revoke/);
+  await scheduleRevocationRestart(cluster.state, ['n1', 'n2']);
+  expect(await lastStep(withoutN2)).toMatch(/^restart n1 in turn/);
+  expect(await lastStep(withoutN2, true)).toMatch(/^revoke/);
+  expect(await lastStep(base)).toMatch(/^store/);
 });
 
 it('settings are not stored untested while an agent is down', async () => {

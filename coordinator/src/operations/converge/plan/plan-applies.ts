@@ -88,7 +88,8 @@ export function planNodeAdditions(
     cluster: { topology: facts.target, nodeAddresses: nodeAddressesOf(facts.target) },
     record: { ...recordWithoutNodes(record, gone), rollout: undefined },
     target,
-    live: { ...live, state },
+    // The first run's plan already lists the restarts of an earlier revocation.
+    live: { ...live, state, revocationRestarts: [] },
   });
   const expected = [...first.repairs, ...live.absent, ...record.replaces.map(({ node }) => node)];
   const down = state.members.filter(({ node, healthy }) => !healthy && !expected.includes(node));

@@ -46,6 +46,8 @@ export interface LiveClusterFacts extends RestartFacts {
   readonly lostSpec?: readonly string[];
   /** Nodes whose agents never received the settings that an interrupted rollout recorded for them. */
   readonly undelivered?: readonly string[];
+  /** Members that an earlier revocation has yet to restart. */
+  readonly revocationRestarts?: readonly string[];
   /** The applications connected to http listeners that the target topology closes. */
   readonly plaintextUsers?: readonly PlaintextClient[];
 }
@@ -88,6 +90,8 @@ export interface LiveApplyPlan {
   readonly leaving: readonly string[];
   /** Nodes that this run removes from the topology. Their certificates are revoked. */
   readonly dropped: readonly string[];
+  /** Members whose restart an earlier revocation left pending. A run that removes nodes finishes it. */
+  readonly revocationRestarts?: readonly string[];
   /** Nodes that receive their lost member spec again. */
   readonly reconfigured?: readonly string[];
   /** Nodes that receive a new S3 configuration. This can happen without any change to the topology. */

@@ -154,6 +154,8 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
     ({ nodeAddress: { name } }) => differing.includes(name) && !live.absent.includes(name),
   );
   if (unrehearsed !== undefined && !isRescue) throw unrehearsed.failure;
+  const removesNodes = request.remove.length + dropped.length > 0;
+  const revocationRestarts = removesNodes ? (live.revocationRestarts ?? []).filter(inTarget) : [];
   return {
     kind: 'live',
     changes,
@@ -169,6 +171,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
     dropped: dropped
       .map(({ name }) => name)
       .filter((name) => !removals.leaving.includes(name) && !live.absent.includes(name)),
+    ...(revocationRestarts.length === 0 ? {} : { revocationRestarts }),
     ...(reconfigured.length === 0 ? {} : { reconfigured }),
     uploaders: facts.uploads?.outdated,
     notifiers: facts.webhook?.outdated,
@@ -186,11 +189,13 @@ export function describeApplySteps(plan: ApplyPlan, { canary, noRestart }: Apply
     removeLast,
     rebuilt,
     leaving,
+    revocationRestarts = [],
     reconfigured = [],
     uploaders = [],
     notifiers = [],
   } = plan;
   const remove = (node: string) => `remove ${node} from the cluster (irreversible)`;
+  const closing = removeLast.length > 0 ? ['the remaining members'] : revocationRestarts;
   return [
     ...removeFirst.map(remove),
     ...certify.map(({ after }) => `issue new certificates for ${after.name}`),
@@ -209,7 +214,7 @@ export function describeApplySteps(plan: ApplyPlan, { canary, noRestart }: Apply
     ...(uploaders.length === 0 ? [] : [`send the S3 credentials to ${uploaders.join(', ')}`]),
     ...(notifiers.length === 0 ? [] : [`send the webhook configuration to ${notifiers.join(', ')}`]),
     ...plan.dropped.map((node) => `revoke the certificates of ${node} (irreversible)`),
-    ...describeRevocationRestart(removeLast.length === 0 || noRestart ? [] : ['the remaining members']),
+    ...describeRevocationRestart(noRestart ? [] : closing),
   ];
 }
 
