@@ -191,7 +191,8 @@ withAgentsOf('9bfa68d', () => {
   test('ports change on an older and on a current agent', async () => {
     const moved = [cluster.node('etcd0'), cluster.node('etcd2')];
     const { edit, ports } = await otherPorts(moved);
-    expectExit(await apply(edit), 0);
+    // Such an agent cannot identify its own connections, so a brief second one counts as an application's.
+    expectExit(await apply(edit, '--disconnect-clients'), 0);
     for (const [at, node] of moved.entries()) Object.assign(node.ports, ports[at]);
     expect((await status()).members).toMatchObject(
       cluster.nodes.map(({ peerURL, clientURL }) => ({
