@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { createSecureServer } from 'node:http2';
+import { createSecureServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -146,7 +146,7 @@ it('the key client lets a distant member send a megabyte per round trip', async 
   const { certFile, keyFile } = certificates.server;
   const server = createSecureServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) });
   let windowBytes = 0;
-  server.on('stream', (stream) => {
+  server.on('stream', (stream: ServerHttp2Stream) => {
     const { remoteSettings, state } = stream.session!;
     windowBytes = Math.min(remoteSettings.initialWindowSize!, state.remoteWindowSize!);
     stream.respond({ 'content-type': 'application/grpc', 'grpc-status': '12' }, { endStream: true });
