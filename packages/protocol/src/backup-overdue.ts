@@ -1,8 +1,5 @@
 /** Defines when snapshots or uploads are overdue, for `status`, the metrics and the webhook. */
 
-/** Snapshots or uploads are overdue after this many intervals without a success. */
-export const snapshotGracePeriods = 2;
-
 export interface BackupHistory {
   readonly graceMs: number;
   /** The age of the newest known backup. Infinite if there is none. */

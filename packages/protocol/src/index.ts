@@ -1,4 +1,4 @@
-export { isBackupOverdue, snapshotGracePeriods } from './backup-overdue.js';
+export { isBackupOverdue } from './backup-overdue.js';
 export { type Capability, capabilityLevels, currentAgentLevel, hasCapability } from './capabilities.js';
 export { type WaitCause, waitCauses } from './conditions/causes.js';
 export type { Condition, PlannedWork } from './conditions/condition.js';
@@ -371,4 +371,5 @@ export { moveDataAsideCommand } from './text/move-aside.js';
 export { comparePackageVersions, isLaterBuild } from './text/package-versions.js';
 export { formatBytes, formatDuration } from './text/quantities.js';
 export { selinuxFileContextPattern } from './text/selinux-file-context.js';
+export { thresholds } from './thresholds.js';
 export { timers } from './timers.js';

@@ -1,6 +1,6 @@
 /** The part of the observed state that the maintenance rules read, and the size thresholds that they share. */
 import type { MemberId } from '@etcd-agent/etcd';
-import type { MaintenancePolicy } from '@etcd-agent/protocol';
+import { type MaintenancePolicy, thresholds } from '@etcd-agent/protocol';
 import type { PrefixReport } from './prefix-report.js';
 
 export interface MaintenanceFacts {
@@ -70,13 +70,13 @@ const requestBytesDefault = 1.5 * 1024 ** 2;
 const requestOverheadBytes = 64 * 1024;
 
 /**
- * Returns the size from which a database is near its quota. With a very small quota, the threshold is below 80 %,
+ * Returns the size from which a database is near its quota. With a very small quota, the size is below `nearRatio`,
  * because a single request can raise the NOSPACE alarm.
  */
 export function nearQuotaBytes(quotaBytes: number, requestBytes = requestBytesDefault): number {
   return Math.max(
     quotaBytes / 2,
-    Math.min(quotaBytes * 0.8, quotaBytes - requestBytes - requestOverheadBytes),
+    Math.min(quotaBytes * thresholds.quota.nearRatio, quotaBytes - requestBytes - requestOverheadBytes),
   );
 }
 

@@ -1,13 +1,10 @@
 /** Pure functions that evaluate the preflight checks for the host's clock, disk, memory and snapshot prerequisites. */
 import { dataDiskBytesMin, effectiveQuota } from '@etcd-agent/etcd';
-import { etcdReserveBytes, formatBytes } from '@etcd-agent/protocol';
+import { etcdReserveBytes, formatBytes, thresholds } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import type { Remedy } from '../../base/failure.js';
 import { type PreflightFinding, type PreflightReport, preflightFinding } from './findings.js';
 
-/** Clock skew thresholds. etcd itself warns at one second, and a much larger skew disrupts certificates and leases. */
-const clockWarnMs = 1_000;
-const clockFailMs = 5_000;
 /** This much free space causes no warning here. The `disk-budget` check covers larger quotas, and counts existing data. */
 const freeWarnBytesMax = 4 * 1024 ** 3;
 /** Warn if the median fsync latency exceeds this value. etcd recommends a p99 below 10 ms for WAL writes. */
@@ -26,7 +23,8 @@ export function checkClockSkew({
 }: PreflightReport): PreflightFinding {
   const off = Math.max(0, Math.abs(offsetMs) - uncertainMs);
   const message = `${offsetMs >= 0 ? '+' : ''}${(offsetMs / 1000).toFixed(2)} s offset from the coordinator (± ${(uncertainMs / 1000).toFixed(2)} s)`;
-  const result = off > clockFailMs ? 'fail' : off > clockWarnMs ? 'warn' : 'ok';
+  const { warnMs, failMs } = thresholds.clockSkew;
+  const result = off > failMs ? 'fail' : off > warnMs ? 'warn' : 'ok';
   return preflightFinding(
     nodeAddress,
     'clock',

@@ -2,6 +2,7 @@
  * The table of the agent's conditions, from which `status`, the webhook and the Prometheus rules are derived. To add a
  * condition, see docs/dev/conditions.md.
  */
+import { thresholds } from '../thresholds.js';
 import {
   agentDown,
   alarm,
@@ -102,7 +103,11 @@ const measuredConditions = {
   agentDown,
   specLost: agentDown,
   memberDown,
-  repairOverdue: { ...memberDown, alert: 'EtcdMemberNotRecovering', alertDelay: '30m' },
+  repairOverdue: {
+    ...memberDown,
+    alert: 'EtcdMemberNotRecovering',
+    alertDelay: `${thresholds.repair.overdueMs / 60_000}m`,
+  },
   snapshotsOverdue: {
     ...certain,
     webhook: 'snapshotsOverdue',

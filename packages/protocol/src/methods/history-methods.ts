@@ -5,7 +5,7 @@ import { rpcLimits } from '../rpc/limits.js';
 import { defineMethods } from '../rpc/method-table.js';
 import { instantSchema, sha256Schema } from '../schemas/scalars.js';
 import { snapshotNameSchema, storedSnapshotSchema, storedSnapshotsMax } from '../schemas/spec/snapshots.js';
-import { timers } from '../timers.js';
+import { thresholds } from '../thresholds.js';
 
 export const historyLimits = {
   changesMax: 1_000,
@@ -48,7 +48,7 @@ const archiveStatusSchema = z.strictObject({
 export type ArchiveStatus = z.infer<typeof archiveStatusSchema>;
 
 export function isArchiveDegraded({ lagMs, problem }: Pick<ArchiveStatus, 'lagMs' | 'problem'>): boolean {
-  return lagMs > timers.archiveLagMsMax || isArchiveUnrestorable(problem);
+  return lagMs > thresholds.backup.archiveLagMsMax || isArchiveUnrestorable(problem);
 }
 
 export function isArchiveUnrestorable(problem: ArchiveStatus['problem']): boolean {

@@ -1,5 +1,5 @@
 /** Applies `isBackupOverdue` to the facts that one agent has. The metrics and the webhook both report the result. */
-import { isBackupOverdue, snapshotGracePeriods } from '@etcd-agent/protocol';
+import { isBackupOverdue, thresholds } from '@etcd-agent/protocol';
 import type { ObservedState } from '../../../heal/plan/observed-state.js';
 
 export interface LocalSnapshotFacts {
@@ -16,7 +16,7 @@ export function assessSnapshots(
   { peers, localNode }: Pick<ObservedState, 'peers' | 'localNode'>,
   { everyMs, unchangedMs, ageMs, isFailing }: LocalSnapshotFacts,
 ): { readonly newestMs: number; readonly isRecent: boolean; readonly isOverdue: boolean } {
-  const graceMs = snapshotGracePeriods * everyMs;
+  const graceMs = thresholds.backup.graceIntervals * everyMs;
   const ages = peers
     .filter(({ node }) => !localNode.removed.includes(node))
     .map((peer) => (peer.kind === 'up' ? peer.view.snapshotAgeMs : undefined));
@@ -35,7 +35,7 @@ export function assessSnapshots(
 /** An agent does not know what the others have uploaded, so only its own failures count. */
 export function areUploadsOverdue(everyMs: number, failingMs: number): boolean {
   return isBackupOverdue({
-    graceMs: snapshotGracePeriods * everyMs,
+    graceMs: thresholds.backup.graceIntervals * everyMs,
     newestMs: Number.POSITIVE_INFINITY,
     unchangedMs: 0,
     isComplete: false,

@@ -4,7 +4,7 @@
  */
 
 import { fallBackTo } from '@etcd-agent/platform';
-import { LinkError, type MemberLatency, type MemberSpec, timers } from '@etcd-agent/protocol';
+import { LinkError, type MemberLatency, type MemberSpec, thresholds, timers } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import type { StoredIdentity } from '../../../host/state/store.js';
 import {
@@ -16,7 +16,6 @@ import {
 } from '../../plan/latency/evaluate-latency.js';
 import {
   causesSlowReads,
-  defaultSlowThresholdMs,
   exceedsLatencyLimit,
   hasProgressed,
   type LatencyCounters,
@@ -137,7 +136,7 @@ export class LatencyWatch {
 
   private async sample(watched: Watched, own: EndpointObservation, poll: LatencyPoll): Promise<void> {
     const { spec, observation } = poll;
-    const slowMs = spec.healing.slowMs ?? defaultSlowThresholdMs;
+    const slowMs = spec.healing.slowMs ?? thresholds.latency.slowMsDefault;
     const atMs = this.nowMs;
     const appearsSlow =
       watched.verdict !== undefined ||

@@ -19,7 +19,6 @@ export type LatencySample = { readonly [name in LatencyFigureName]?: number | un
  */
 export const latencyLimitFactors = { syncMs: 1, commitMs: 2.5, responseMs: 1, roundTripMs: 1.5 } as const;
 export const localDelayMetrics = ['syncMs', 'commitMs', 'responseMs', 'roundTripMs'] as const;
-export const defaultSlowThresholdMs = 100;
 
 export interface LatencyCounters extends LatencyMetrics {
   readonly atMs: number;

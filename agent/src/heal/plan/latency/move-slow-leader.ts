@@ -3,10 +3,9 @@
  * linearizable reads time out on every member if the leader is slow enough.
  */
 import { laggingMembers, type MemberStatus, quorum } from '@etcd-agent/etcd';
-import { formatDuration, formatSlowness } from '@etcd-agent/protocol';
+import { formatDuration, formatSlowness, thresholds } from '@etcd-agent/protocol';
 import type { LeaderTransferFacts, ObservedState } from '../observed-state.js';
 import { type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
-import { defaultSlowThresholdMs } from './measure.js';
 
 /** The time from the observation until the request to etcd. The observation alone can take several timeouts. */
 export const transferWithinMs = 15_000;
@@ -51,7 +50,7 @@ export function moveSlowLeaderRule(observed: ObservedState): HealOutcome {
   if (observed.policy.moveSlowLeader === false) return stays('healing.moveSlowLeader is false');
   if (slow.cause === 'load') return stays('its load would move to the next leader');
   // The verdict outlasts a recovery by a few samples, and slow reads alone do not show that the others are faster.
-  if (delayMs < (observed.policy.slowMs ?? defaultSlowThresholdMs) / 2)
+  if (delayMs < (observed.policy.slowMs ?? thresholds.latency.slowMsDefault) / 2)
     return stays(`its own delay is only ${Math.round(delayMs)} ms`);
 
   const followers = transfer.statuses.filter(

@@ -11,6 +11,7 @@ import {
   nodesWithRepeatedOutages,
   type ProblemType,
   problemTypes,
+  thresholds,
   type WaitReason,
   webhookPolicy,
 } from '@etcd-agent/protocol';
@@ -54,8 +55,6 @@ type WaitInputs = Pick<ProblemInputs, 'observed' | 'waiting'>;
 
 export type ProblemChecks = Readonly<Record<ProblemType, Check>>;
 
-/** A repair that copies a large database can take this long without being stuck. */
-const repairMsMax = 30 * 60_000;
 /** A running member that serves no reads may be slow, and that verdict takes time. */
 const slowVerdictMsMax = 90_000;
 /** An ordinary start, as after a drain, first checks the WAL and the database. */
@@ -251,7 +250,9 @@ function blockedRepair({ observed, waiting, repairMs }: ProblemInputs): Check {
   if (blocked !== undefined) return problem(blocked.reason);
   if (!hasQuorum(observed) || localNode.underOperation !== undefined) return 'unknown';
   if (repairMs !== undefined)
-    return repairMs > repairMsMax ? problem(`the repair began ${formatDuration(repairMs)} ago`) : 'unknown';
+    return repairMs > thresholds.repair.overdueMs
+      ? problem(`the repair began ${formatDuration(repairMs)} ago`)
+      : 'unknown';
   if ('healthy' in own && own.healthy) return [];
   if (isDrained) return 'unknown';
   const isRunning = service.kind === 'active';

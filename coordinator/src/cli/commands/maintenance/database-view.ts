@@ -1,7 +1,7 @@
 /** Formats database sizes, quotas and alarms, including the steps to clear an alarm. */
 
 import { effectiveQuota, quotaFullRatio } from '@etcd-agent/etcd';
-import { formatBytes } from '@etcd-agent/protocol';
+import { formatBytes, thresholds } from '@etcd-agent/protocol';
 import { doubleQuotaCommand } from '../../../base/advice/double-quota.js';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
@@ -10,8 +10,6 @@ import type { ClusterState, MemberAlarm, MemberState } from '../../../cluster/me
 import type { Topology } from '../../../store/topology/read.js';
 import { renderTable } from '../../output/table.js';
 
-/** Warn when the database exceeds this fraction of the quota. The etcd maintainers recommend staying below this level. */
-const warnRatio = 0.8;
 /** Suggest defragmentation if less than this fraction of the database file is in use. */
 const gapRatio = 0.5;
 const gapBytesMin = 100 * 1024 * 1024;
@@ -36,7 +34,7 @@ export function memberSizeTable(members: readonly MemberState[]): string {
 export function databaseSizeNotes({ members, alarms }: ClusterState): OutputNote[] {
   const unreachable = members.filter(({ responds }) => !responds);
   const full = members.some((member) => ratioOf(member) >= quotaFullRatio);
-  const nearly = members.some((member) => ratioOf(member) >= warnRatio);
+  const nearly = members.some((member) => ratioOf(member) >= thresholds.quota.nearRatio);
   const bytes = Math.max(...members.map(({ quotaBytes = 0 }) => quotaBytes));
   const hasGaps = members.some(
     ({ fileBytes = 0, usedBytes = fileBytes }) =>

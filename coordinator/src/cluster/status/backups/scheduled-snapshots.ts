@@ -1,5 +1,5 @@
 /** Summarizes scheduled snapshots for `status`. This module has no side effects. */
-import { type AgentEvent, isBackupOverdue, type PeerView, snapshotGracePeriods } from '@etcd-agent/protocol';
+import { type AgentEvent, isBackupOverdue, type PeerView, thresholds } from '@etcd-agent/protocol';
 import { ageText, parseDuration } from '../../../base/durations.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { SnapshotSettings } from '../../../store/topology/schema/snapshot-settings.js';
@@ -40,7 +40,7 @@ type Views = readonly Pick<PeerView, 'node' | 'snapshotAgeMs'>[];
 export function snapshotGraceMs(settings: SnapshotSettings): number {
   return settings === undefined
     ? Number.POSITIVE_INFINITY
-    : snapshotGracePeriods * parseDuration(settings.every)!;
+    : thresholds.backup.graceIntervals * parseDuration(settings.every)!;
 }
 
 /** Whether a restore, an undo or a recovery has ever replaced the cluster's data. */

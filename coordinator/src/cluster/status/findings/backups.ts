@@ -7,8 +7,8 @@ import {
   formatBytes,
   isArchiveUnrestorable,
   problemOf,
-  snapshotGracePeriods,
   taskAction,
+  thresholds,
   waitAction,
 } from '@etcd-agent/protocol';
 import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
@@ -72,7 +72,8 @@ function findOverdueSnapshots(
   const addSpace = taskAction(short, 'add the missing disk space; the agents then retry');
   const fix =
     nodes.length === 0 ? unblockSnapshot() : taskAction(failing, 'fix that error; the agents then retry');
-  const period = newest === null && failures.length > 0 ? 'yet' : `for ${snapshotGracePeriods} intervals`;
+  const period =
+    newest === null && failures.length > 0 ? 'yet' : `for ${thresholds.backup.graceIntervals} intervals`;
   return [
     problemOf('snapshotsOverdue', {
       nodes,

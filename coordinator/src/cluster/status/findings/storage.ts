@@ -11,6 +11,7 @@ import {
   problemIdOf,
   problemOf,
   taskAction,
+  thresholds,
   waitAction,
 } from '@etcd-agent/protocol';
 import { problemOfWait } from '../../../base/advice/advice.js';
@@ -23,9 +24,6 @@ import type { ClusterSummary } from '../cluster-summary.js';
 import type { ClusterStatusInputs } from '../gather.js';
 import { coordinatorAction, fixLoggedErrorOn } from './actions.js';
 import type { ClusterProblem } from './problem-ids.js';
-
-/** Low enough to leave time to find the writer before NOSPACE. */
-const nearQuotaRatio = 0.7;
 
 /** @param members the members' problems, which may explain a CORRUPT alarm or a failed write */
 export function findRejectedWrites(
@@ -80,7 +78,7 @@ function clearNoSpace(summary: ClusterSummary): Actions {
   const defrag = isWhole && nodes.length >= 3 ? 'defrag' : 'defrag --yes';
   const missed = missedQuotaChange(facts);
   if (missed !== undefined) return [coordinatorAction([`quota set ${missed.bytes}`, disarm])];
-  const isDataSmall = usedBytes < nearQuotaRatio * quotaBytes;
+  const isDataSmall = usedBytes < thresholds.quota.noteRatio * quotaBytes;
   const isStuck = nodes.some(({ waits }) =>
     waits.some(({ rule, cause = '' }) => rule === 'quotaFull' || blockers.includes(cause)),
   );
@@ -94,7 +92,7 @@ function clearNoSpace(summary: ClusterSummary): Actions {
         'the agents compact and defragment the members, then disarm the alarm, normally within minutes',
       ),
     ];
-  if (fileBytes < nearQuotaRatio * quotaBytes) return [coordinatorAction(disarm)];
+  if (fileBytes < thresholds.quota.noteRatio * quotaBytes) return [coordinatorAction(disarm)];
   return isDataSmall ? [coordinatorAction([defrag, disarm])] : reduceUsage(summary, [defrag, disarm]);
 }
 
@@ -205,7 +203,7 @@ export function missedQuotaChange({
 
 export function nearQuota(facts: ClusterStatusInputs): { usedBytes: number; quotaBytes: number } | undefined {
   const { usedBytes, quotaBytes } = databaseUsage(facts);
-  return usedBytes < nearQuotaRatio * quotaBytes ? undefined : { usedBytes, quotaBytes };
+  return usedBytes < thresholds.quota.noteRatio * quotaBytes ? undefined : { usedBytes, quotaBytes };
 }
 
 /** Of the largest member. etcd reuses the free pages of its file, but etcd 3.3 does not report them. */

@@ -7,7 +7,7 @@ import {
   parseEtcdVersion,
   quorum,
 } from '@etcd-agent/etcd';
-import { formatBytes } from '@etcd-agent/protocol';
+import { formatBytes, thresholds } from '@etcd-agent/protocol';
 import { unmanagedNoSpaceAdvice } from '../../../../base/advice/adoption/unmanaged-no-space.js';
 import { isDnsName } from '../../../../store/topology/addresses.js';
 import type { InspectionFacts } from './facts.js';
@@ -22,8 +22,6 @@ import {
 import { describeSeparateServers } from './separate-servers.js';
 
 type Members = readonly MatchedMember[];
-
-const quotaWarningRatio = 0.8;
 
 export function* evaluateCluster(facts: InspectionFacts, members: Members): Generator<InspectionFinding> {
   const voters = members.filter(({ role }) => role === 'voter');
@@ -164,7 +162,7 @@ function* health({ endpoints }: InspectionFacts, member: MatchedMember): Generat
     yield inspectionFinding('localUrlAdvertised', label, `advertises ${local.join(', ')}`);
   const bytes = endpoint?.status?.dbSizeBytes;
   const quota = endpoint?.quotaBytes;
-  if (bytes && quota && bytes >= quotaWarningRatio * quota)
+  if (bytes && quota && bytes >= thresholds.quota.nearRatio * quota)
     yield inspectionFinding(
       'databaseNearQuota',
       label,

@@ -1,5 +1,5 @@
 /** Alerts on conditions that lead to an outage or to data loss if they are ignored. */
-import { conditions, timers } from '@etcd-agent/protocol';
+import { conditions, thresholds } from '@etcd-agent/protocol';
 import { type AlertRule, alertOf, joinLines, latestSampleExpr, type MetricSelectors } from './alert.js';
 
 const notRequested = 'rule!~"replaceMember|rejoinReplaced|rejoinFormer"';
@@ -52,8 +52,7 @@ export function expiryAlerts({ agent }: MetricSelectors): AlertRule[] {
       severity: 'critical',
       for: '15m',
       summary: 'the {{ $labels.certificate }} certificate is about to expire or has expired',
-      // A fraction of the warning period also suits short-lived certificates.
-      expr: `min by (etcd_cluster, certificate) (${expiry} - time() < (${expiry} - ${urgent}) / 4)`,
+      expr: `min by (etcd_cluster, certificate) (${expiry} - time() < (${expiry} - ${urgent}) / ${1 / thresholds.certificate.imminentRatio})`,
     },
     {
       ...alertOf(conditions.snapshotsOverdue),
@@ -69,7 +68,7 @@ export function expiryAlerts({ agent }: MetricSelectors): AlertRule[] {
       ...alertOf(conditions.archiveDegraded),
       summary: 'the log archive on {{ $labels.node }} is lagging or cannot be restored',
       expr: joinLines(
-        `max by (etcd_cluster, node) (${agent('archive_lag_seconds')}) > ${timers.archiveLagMsMax / 1_000}`,
+        `max by (etcd_cluster, node) (${agent('archive_lag_seconds')}) > ${thresholds.backup.archiveLagMsMax / 1_000}`,
         `or max by (etcd_cluster, node) (${agent('archive_unrestorable')}) == 1`,
       ),
     },
@@ -87,8 +86,7 @@ export function resourceAlerts({ agent, etcd, inCluster }: MetricSelectors): Ale
       severity: 'warning',
       for: '15m',
       summary: 'the database uses {{ $value | humanizePercentage }} of its quota',
-      // Automatic maintenance starts at 80%.
-      expr: `max by (etcd_cluster) (${agent('database_size_bytes')} / ${agent('database_quota_bytes')}) > 0.85`,
+      expr: `max by (etcd_cluster) (${agent('database_size_bytes')} / ${agent('database_quota_bytes')}) > ${thresholds.quota.alertRatio}`,
     },
     {
       name: 'EtcdDiskNearlyFull',
@@ -96,21 +94,21 @@ export function resourceAlerts({ agent, etcd, inCluster }: MetricSelectors): Ale
       for: '15m',
       summary: 'a disk on {{ $labels.node }} has only {{ $value | humanizePercentage }} free',
       // The volumes often share a file system, so each node has one alert.
-      expr: `min by (etcd_cluster, node) (${agent('host_filesystem_available_bytes')} / ${agent('host_filesystem_size_bytes')}) < 0.1`,
+      expr: `min by (etcd_cluster, node) (${agent('host_filesystem_available_bytes')} / ${agent('host_filesystem_size_bytes')}) < ${thresholds.host.diskFreeRatioMin}`,
     },
     {
       name: 'EtcdHostMemoryLow',
       severity: 'warning',
       for: '15m',
       summary: '{{ $labels.node }} has only {{ $value | humanizePercentage }} of its memory available',
-      expr: `${agent('host_memory_available_bytes')} / ${agent('host_memory_total_bytes')} < 0.05`,
+      expr: `${agent('host_memory_available_bytes')} / ${agent('host_memory_total_bytes')} < ${thresholds.host.memoryAvailableRatioMin}`,
     },
     {
       name: 'EtcdClockSkew',
       severity: 'warning',
       for: '15m',
       summary: 'the clocks of two hosts differ by {{ $value | humanizeDuration }}',
-      expr: `max by (etcd_cluster) (abs(${agent('clock_offset_seconds')})) > 5`,
+      expr: `max by (etcd_cluster) (abs(${agent('clock_offset_seconds')})) > ${thresholds.clockSkew.failMs / 1_000}`,
     },
     {
       ...alertOf(conditions.slowMember),
@@ -124,7 +122,7 @@ export function resourceAlerts({ agent, etcd, inCluster }: MetricSelectors): Ale
       summary: '1% of the WAL syncs on {{ $labels.node }} take longer than {{ $value | humanizeDuration }}',
       // The agent's verdict uses medians, so it misses occasional stalls. A steadily slow member has its own alert.
       expr: joinLines(
-        `histogram_quantile(0.99, rate(${etcd('etcd_disk_wal_fsync_duration_seconds_bucket')}[5m])) > 0.25`,
+        `histogram_quantile(0.99, rate(${etcd('etcd_disk_wal_fsync_duration_seconds_bucket')}[5m])) > ${thresholds.latency.walSyncAlertMs / 1_000}`,
         `unless on (etcd_cluster, node) min_over_time(max by (etcd_cluster, node) (${agent('member_slow')})[5m:15s]) == 1`,
       ),
     },
