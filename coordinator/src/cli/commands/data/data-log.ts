@@ -88,7 +88,6 @@ function changeDocument(change: ListedKeyChange): object {
     ...change,
     revision: String(change.revision),
     lastRevision: String(change.lastRevision),
-    leased: change.leased ?? null,
     cascade: change.cascade?.target,
     objects: objects && {
       names: objects.names,
@@ -238,9 +237,6 @@ function missingUndoNotes(changes: readonly ListedKeyChange[]): string[] {
       'leased keys have no undo, because they would never expire; their owners must create them again',
     ],
     outsideWindow: [`deletes outside the recovery window have no undo; see ${coordinator()} snapshot list`],
-    olderAgent: [
-      'the undo of a row with several revisions requires a newer etcd-agent; data restore with --until restores the whole prefix',
-    ],
   };
   return [...new Set(changes.flatMap(({ undo }) => (undo.kind === 'none' ? notes[undo.reason] : [])))];
 }

@@ -2,7 +2,6 @@
 import { join } from 'node:path';
 import { linuxFiles } from '@etcd-agent/platform';
 import type { HostInspection } from '@etcd-agent/protocol';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { queryAgents } from '../../../cluster/agents/query-agents.js';
@@ -60,9 +59,7 @@ export async function inspectHosts(
   nodeAddresses: readonly NodeAddress[],
   connections: AgentConnections,
 ): Promise<HostFacts[]> {
-  const { responded, unreachable } = await queryAgents(connections, (link) =>
-    ignoreUnknownMethod(link.call('adopt.inspect', {})),
-  );
+  const { responded, unreachable } = await queryAgents(connections, (link) => link.call('adopt.inspect', {}));
   return nodeAddresses.map(({ name, peerAddress, peerPort, agentPort }) => {
     const response = responded.find(({ nodeAddress }) => nodeAddress.name === name)?.value;
     const failure = unreachable.find(({ nodeAddress }) => nodeAddress.name === name)?.failure;
@@ -73,8 +70,7 @@ export async function inspectHosts(
       agentPort,
       hostname: response?.hostname ?? null,
       etcds: response?.etcds.map(etcdFacts) ?? [],
-      error:
-        response === undefined ? (failure?.parts.what ?? 'the agent is too old to inspect its host') : null,
+      error: failure?.parts.what ?? null,
     };
   });
 }

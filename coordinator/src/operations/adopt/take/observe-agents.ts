@@ -1,8 +1,7 @@
 /** Asks the agents how far the adoption of their nodes has progressed. */
 
 import { observeUntil, systemClock } from '@etcd-agent/platform';
-import { capabilityLevels, ignoreUnknownMethod, rpcLimits as linkLimits } from '@etcd-agent/protocol';
-import { requireCapability } from '../../../cluster/agents/plan/require-agents.js';
+import { rpcLimits as linkLimits } from '@etcd-agent/protocol';
 import { type FailedAgent, queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import type { AdoptionStatuses } from './plan/adopted-nodes.js';
@@ -17,18 +16,13 @@ export async function observeAdoptionAgents(
   const limits = { clock: systemClock, everyMs: 250, untilMs: systemClock.monotonicMs() + memberSwitchMsMax };
   const { responded, unreachable } = await queryAgents(connections, (link) =>
     observeUntil(
-      () => ignoreUnknownMethod(link.call('adopt.status', {})),
-      (status) => status?.isBusy !== true,
+      () => link.call('adopt.status', {}),
+      ({ isBusy }) => !isBusy,
       limits,
     ),
   );
-  const levels = responded.map(
-    ({ nodeAddress, value }) =>
-      [nodeAddress.name, value === undefined ? 0 : capabilityLevels.adoption] as const,
-  );
-  requireCapability(new Map(levels), 'adoption', 'adoption');
   return {
-    statuses: new Map(responded.map(({ nodeAddress, value }) => [nodeAddress.name, value!])),
+    statuses: new Map(responded.map(({ nodeAddress, value }) => [nodeAddress.name, value])),
     silent: unreachable,
   };
 }

@@ -22,13 +22,6 @@ it.each<[string, string, (world: AdoptionWorld) => unknown]>([
     },
   ],
   [
-    'an agent is too old',
-    'newer etcd-agent on n2',
-    ({ nodes }) => {
-      nodes[2].handlers['adopt.status'] = undefined;
-    },
-  ],
-  [
     'a switch is unfinished',
     'has not finished',
     ({ stages }) => {

@@ -4,8 +4,6 @@ import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
-import { requireTopologySupport } from '../../../cluster/agents/plan/require-agents.js';
-import { agentFeatureLevels } from '../../../cluster/agents/query-agents.js';
 import { connectToNodes, runOnAllAgents } from '../../../cluster/link/connect.js';
 import { SlowAgentFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
@@ -88,7 +86,6 @@ export async function observeTakeover(
           }),
     });
   refuseUnfinishedTakeover(statuses);
-  requireTopologySupport(await agentFeatureLevels(connections), topology);
   const taken = adoptedNodes(record, statuses);
   const [hosts, found] = await Promise.all([
     inspectHosts(nodeAddresses, connections),

@@ -9,6 +9,7 @@ import { logPositionToPointInTime } from '../../../base/log-position.js';
 import { localTimeText, type PointInTime } from '../../../base/point-in-time.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import type { HostedSnapshot } from '../snapshots/sources/located-snapshot.js';
 import { parseSnapshotArgument } from '../snapshots/sources/plan/snapshot-argument.js';
 import { isLocalFile } from '../snapshots/sources/resolve-snapshot.js';
 import type { SnapshotSource } from '../snapshots/sources/snapshot-source.js';
@@ -48,17 +49,17 @@ export function withPointInTimeSnapshot<T>(
   request: PointInTimeRequest,
   use: (file: ReplayedSnapshotFile) => Promise<T>,
 ): Promise<T> {
-  return withPointInTimeSource(context, cluster, request, ({ name, withFile }, until) =>
-    withFile((path) => use({ name, path, until })),
+  return withPointInTimeSource(context, cluster, request, ({ name, host }, until) =>
+    withTemporarySnapshot(context, name, host, (path) => use({ name, path, until })),
   );
 }
 
-/** Leaves the result on the host that replayed it, until it is downloaded. The source has the name of the base snapshot. */
+/** Leaves the result on the host that replayed it. The source has the name of the base snapshot. */
 export function withPointInTimeSource<T>(
   context: CommandContext,
   cluster: Cluster,
   request: PointInTimeRequest,
-  use: (source: SnapshotSource, until: ResolvedPointInTime) => Promise<T>,
+  use: (source: SnapshotSource & { readonly host: HostedSnapshot }, until: ResolvedPointInTime) => Promise<T>,
 ): Promise<T> {
   pinUntilOption(request.until);
   return withHistoryAgents(cluster, async (connections) => {
@@ -70,20 +71,12 @@ export function withPointInTimeSource<T>(
         'the suggested command also includes any writes that are archived before it runs',
       );
     const host = { link, snapshot };
-    const withFile: SnapshotSource['withFile'] = (read, options) => {
-      if (options?.keepsHostCopy) return hostedSource(context, host).withFile(read);
-      return withTemporarySnapshot(context, name, host, (path) => {
-        // An older agent deletes its result when the connection closes, so a restore must not find and rely on it.
-        for (const each of connections.links) each.close();
-        return read(path);
-      });
-    };
     const until = {
       ...toResolvedPointInTime(request.until, revision, point),
       ...(uncommitted > 0 && { uncommitted }),
       ...(warnings.length > 0 && { warnings: warnings.map(warningText) }),
     };
-    return use({ name, sha256: snapshot.sha256, host, withFile }, until);
+    return use({ ...hostedSource(context, host), name, host }, until);
   });
 }
 

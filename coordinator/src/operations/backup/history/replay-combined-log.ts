@@ -18,8 +18,7 @@ import {
   rangeStartsByTarget,
 } from './plan/recovery-windows.js';
 
-/** A replayed snapshot. An agent below level 12 keeps it only until `link` is closed. */
-export interface ReplayedSnapshot extends RpcResult<AgentMethods, 'history.replay'> {
+export interface ReplayedSnapshot extends RpcResult<AgentMethods, 'history.replayAndKeep'> {
   readonly link: NodeLink;
   /** The argument that selects the base snapshot. */
   readonly base: string;

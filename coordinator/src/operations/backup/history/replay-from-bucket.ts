@@ -61,7 +61,7 @@ export async function replayFromBucket(
   const lastIndex = source.chain.at(-1)?.last ?? base.index;
   const beyond =
     point.target === 'end' ? await surveyBeyondBucket(context, links, base.history, lastIndex) : undefined;
-  // A replay that will be continued needs all keys, and an agent that can continue it.
+  // A replay that will be continued needs all keys, and a host that the survey has reached.
   const replayRequest = beyond === undefined ? request : { isTest: request.isTest ?? false };
   const candidates = new Set([...(beyond?.hosts ?? []).map(({ link }) => link), ...links]);
   const replayOn = async (link: NodeLink, basePath: string, logPath: string) => {

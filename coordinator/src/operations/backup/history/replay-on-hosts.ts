@@ -1,13 +1,7 @@
 /** Replays the log that a host has archived. If one host's archive is unusable, the next one is tried, and then all logs together. */
 
 import { existsSync } from 'node:fs';
-import {
-  type AgentMethods,
-  historyLimits,
-  ignoreUnknownMethod,
-  type RpcParams,
-  type RpcResult,
-} from '@etcd-agent/protocol';
+import { type AgentMethods, historyLimits, type RpcParams, type RpcResult } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -51,8 +45,7 @@ export async function queryRecoverableRanges(
 ): Promise<{ ranges: HostRange[]; problems: string[] }> {
   const { responded, unreachable } = await queryAgents(connections, async (link) => {
     const startMs = Date.now() + link.clock.offsetMs - link.clock.uncertainMs;
-    const { ranges = [] } =
-      (await ignoreUnknownMethod(link.call('history.ranges', {}, historyQueryMsMax))) ?? {};
+    const { ranges } = await link.call('history.ranges', {}, historyQueryMsMax);
     return ranges.map((range) => ({
       ...range,
       link,
@@ -151,28 +144,16 @@ function replayOneArchive(
   });
 }
 
-/** An older agent selects fewer keys or none, and repeats every replay. */
-export async function requestReplay(
+export function requestReplay(
   link: NodeLink,
-  params: RpcParams<AgentMethods, 'history.replay'>,
+  params: Pick<RpcParams<AgentMethods, 'history.replayAndKeep'>, 'sha256' | 'uploaded' | 'target'>,
   request: Omit<PointInTimeRequest, 'until' | 'argument'>,
-): Promise<RpcResult<AgentMethods, 'history.replay'>> {
-  const { replayMsMax } = historyLimits;
-  const keys = keySelectionOf(request);
-  const kept = await ignoreUnknownMethod(
-    link.call(
-      'history.replayAndKeep',
-      { ...params, keys, reuse: !request.isTest, requestId: system.randomUUID() },
-      replayMsMax,
-    ),
+): Promise<RpcResult<AgentMethods, 'history.replayAndKeep'>> {
+  return link.call(
+    'history.replayAndKeep',
+    { ...params, keys: keySelectionOf(request), reuse: !request.isTest, requestId: system.randomUUID() },
+    historyLimits.replayMsMax,
   );
-  if (kept !== undefined) return kept;
-  const selected =
-    keys &&
-    (await ignoreUnknownMethod(
-      link.call('history.replayKeys', { ...params, keys: { ...keys, objectsOf: undefined } }, replayMsMax),
-    ));
-  return selected ?? link.call('history.replay', params, replayMsMax);
 }
 
 /** Prints a warning for each host that failed, or throws Failure if all of them did. */

@@ -1,15 +1,9 @@
 /** Resolves `--until` to a revision, using the agents' records. */
 import type { TimeResolution } from '@etcd-agent/etcd';
-import { formatDuration, hasCapability, historyIdOf } from '@etcd-agent/protocol';
+import { formatDuration, historyIdOf } from '@etcd-agent/protocol';
 import { parseLogPosition } from '../../../base/log-position.js';
 import type { PointInTime } from '../../../base/point-in-time.js';
-import { requireCapability } from '../../../cluster/agents/plan/require-agents.js';
-import {
-  agentFeatureLevels,
-  ignoreRemovedNodeFailures,
-  queryAgents,
-  withAgents,
-} from '../../../cluster/agents/query-agents.js';
+import { ignoreRemovedNodeFailures, queryAgents, withAgents } from '../../../cluster/agents/query-agents.js';
 import { type AgentConnections, combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { withBusyRetry } from '../../../cluster/link/wait-while-busy.js';
@@ -29,7 +23,7 @@ export async function currentHistoryId({ state }: Cluster): Promise<string | und
   return record && historyIdOf(record);
 }
 
-/** Connects to the agents that can read the key history. Throws Failure if there is none. */
+/** Connects to the reachable agents. Throws Failure if there is none. */
 export function withHistoryAgents<T>(
   cluster: Cluster,
   act: (connections: AgentConnections) => Promise<T>,
@@ -40,12 +34,7 @@ export function withHistoryAgents<T>(
       all,
       (await readClusterRecord(cluster.state)) ?? { unwanted: [] },
     );
-    const levels = await agentFeatureLevels(all);
-    const links = all.links.filter(({ nodeAddress }) =>
-      hasCapability(levels.get(nodeAddress.name) ?? Infinity, 'keyHistory'),
-    );
-    if (links.length === 0) requireCapability(levels, 'keyHistory', 'the key history');
-    return act({ links: links.map(withBusyRetry), failures });
+    return act({ links: all.links.map(withBusyRetry), failures });
   });
 }
 

@@ -1,6 +1,6 @@
 /** Carries out a salvage plan on the host that has its base. That host copies the other hosts' parts of the log. */
 
-import { salvage } from '@etcd-agent/etcd';
+import type { salvage } from '@etcd-agent/etcd';
 import { ignoreErrors } from '@etcd-agent/platform';
 import { Fault, type KeySelection, LinkError, type ReplayTarget } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../../base/advice/retry.js';
@@ -76,16 +76,7 @@ async function runPlan(
   try {
     for (const piece of plan.pieces)
       exports.push(piece.owner === owner ? null : await copyPiece(context, survey, piece, link));
-    // An agent of level 12 would take any other witness for a contradiction.
-    const witnesses = plan.witnesses.filter(salvage.identifiesRecord);
-    const request = {
-      history: survey.history,
-      plan: { ...plan, witnesses },
-      exports,
-      target,
-      keys,
-      requestId: system.randomUUID(),
-    };
+    const request = { history: survey.history, plan, exports, target, keys, requestId: system.randomUUID() };
     const { snapshot, revision } = await context.progress.phase(`Combine the data on ${owner}`, (report) =>
       runOnAgent(link, () => callWithProgress(link, report, 'salvage.run', request)),
     );

@@ -1,7 +1,6 @@
 /** Collects what each host still has of one history, as the input of `planSalvage`. */
 
 import { salvage } from '@etcd-agent/etcd';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import { callWithProgress } from '../../../cluster/agents/data-call.js';
 import { queryAgents } from '../../../cluster/agents/query-agents.js';
@@ -27,7 +26,6 @@ interface SurveyedHost {
 
 interface SkippedHost {
   readonly node: string;
-  readonly reason: 'olderAgent' | 'failed';
   readonly why: string;
 }
 
@@ -40,24 +38,18 @@ export async function surveyHosts(
   const { responded, unreachable } = await progress.phase('Read the data on each host', (report) =>
     queryAgents({ links, failures: [] }, async (link) => ({
       link,
-      survey: await ignoreUnknownMethod(
-        callWithProgress(link, report, 'salvage.survey', { history, withDatabases }),
-      ),
+      survey: await callWithProgress(link, report, 'salvage.survey', { history, withDatabases }),
     })),
   );
   const skipped = unreachable.map(({ nodeAddress, failure }): SkippedHost => {
     if (failure.parts.exit === 'interrupted') throw failure;
-    return { node: nodeAddress.name, reason: 'failed', why: failure.parts.what };
+    return { node: nodeAddress.name, why: failure.parts.what };
   });
-  const surveys = responded.flatMap(({ value }) => value.survey ?? []);
+  const surveys = responded.map(({ value }) => value.survey);
   let sources = combine(surveys.map(({ current }) => current));
   const hosts: SurveyedHost[] = [];
   for (const { link, survey } of responded.map(({ value }) => value)) {
     const node = link.nodeAddress.name;
-    if (survey === undefined) {
-      skipped.push({ node, reason: 'olderAgent', why: `the agent on ${node} is too old to share its WAL` });
-      continue;
-    }
     const problems = [...survey.problems];
     for (const quarantine of survey.quarantined.toReversed()) {
       const extended = combine([sources, quarantine]);

@@ -1,11 +1,9 @@
-/** Finds out whether a snapshot is wrong or damaged. An unknown verdict or an older agent blocks nothing. */
+/** Finds out whether a snapshot is wrong or damaged. An unknown verdict blocks nothing. */
 
 import { checkDatabase, type ZeroedRecord, zeroedWarnings } from '@etcd-agent/etcd';
 import {
   type AgentMethods,
   describeDefect,
-  hasCapability,
-  ignoreUnknownMethod,
   type RpcResult,
   rpcLimits,
   type SnapshotDefect,
@@ -14,7 +12,7 @@ import {
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { type Warning, warning } from '../../../base/advice/warning.js';
-import { agentFeatureLevel, runOnAgent } from '../../../cluster/agents/query-agents.js';
+import { runOnAgent } from '../../../cluster/agents/query-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { DamagedSnapshotFailure, readSnapshot } from './snapshot-file.js';
 
@@ -28,12 +26,13 @@ type MarkedList = Omit<RpcResult<AgentMethods, 'snapshot.list'>, 'snapshots'> & 
 
 /** Like `snapshot.list`, with each snapshot's defect. */
 export async function listMarkedSnapshots(link: NodeLink): Promise<MarkedList> {
-  const listed = await link.call('snapshot.list', {});
-  const mayHaveDefects = listed.snapshots.some(({ verified }) => verified === null);
-  const marks = mayHaveDefects ? await ignoreUnknownMethod(link.call('snapshot.defects', {})) : undefined;
-  const snapshots = listed.snapshots.map((each) => ({ ...each, defect: marks?.defects[each.name] ?? null }));
-  const omitted = await ignoreUnknownMethod(link.call('snapshot.withoutMetadata', {}));
-  return { ...listed, snapshots, withoutMetadata: omitted?.names ?? [] };
+  const [listed, { defects }, { names }] = await Promise.all([
+    link.call('snapshot.list', {}),
+    link.call('snapshot.defects', {}),
+    link.call('snapshot.withoutMetadata', {}),
+  ]);
+  const snapshots = listed.snapshots.map((each) => ({ ...each, defect: defects[each.name] ?? null }));
+  return { ...listed, snapshots, withoutMetadata: names };
 }
 
 export function noMetadataText(directory: string): string {
@@ -66,12 +65,11 @@ export async function checkDatabaseOnHost(
   link: NodeLink,
   { sha256 }: StoredSnapshot,
 ): Promise<DatabaseFindings> {
-  const checked = await runOnAgent(link, async () => {
-    const withWarnings = hasCapability(await agentFeatureLevel(link), 'snapshotWarnings');
-    const request = { sha256, ...(withWarnings && { withWarnings }) };
-    return ignoreUnknownMethod(link.call('snapshot.check', request, rpcLimits.dataRequestMsMax));
-  });
-  return { defect: checked?.defect ?? undefined, warnings: checked?.warnings?.map(describeWarning) ?? [] };
+  // For 0.6.0: its agent sends the warnings only on request. Drop `withWarnings` and the default with that release.
+  const { defect, warnings = [] } = await runOnAgent(link, () =>
+    link.call('snapshot.check', { sha256, withWarnings: true }, rpcLimits.dataRequestMsMax),
+  );
+  return { defect: defect ?? undefined, warnings: warnings.map(describeWarning) };
 }
 
 function describeWarning(sign: string): string {

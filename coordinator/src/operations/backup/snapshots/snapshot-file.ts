@@ -131,6 +131,7 @@ export async function isSnapshotFromCluster(
   // A replay replaces the members. Its base was checked when it was selected.
   if (members.some(({ name }) => name === replayMemberName)) return true;
   const record = await readClusterRecord(state);
+  // For 0.6.0: its agent describes a snapshot without `lineage`. Make that field required with the end of its support.
   if (record !== undefined && lineage !== undefined) {
     if (record.members.some(({ memberId }) => lineage.memberIds.includes(memberId))) return true;
     const clusterIds = [record, ...withoutForeignClusters(record.previous)].map(({ clusterId }) => clusterId);

@@ -1,21 +1,20 @@
 /** Asks the agents about values with a zeroed block, since only they have the log that can confirm one. */
 import { limitZeroed, matchRecords, type ZeroedRecord } from '@etcd-agent/etcd';
 import { ignoreErrors } from '@etcd-agent/platform';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { Failure } from '../../../base/failure.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { readSnapshot } from './snapshot-file.js';
 
 /**
- * Returns the values of the node's member that are not settled. An older agent settles none of `found`.
+ * Returns the values of the node's member that are not settled.
  * @param found the records in a snapshot that was just taken from that member
  */
 export async function unsettledValues(
   link: NodeLink,
   found: readonly ZeroedRecord[] = [],
 ): Promise<readonly ZeroedRecord[]> {
-  const result = await ignoreUnknownMethod(link.call('snapshot.zeroed', { found: limitZeroed(found) }));
-  return result?.unsettled ?? found;
+  const { unsettled } = await link.call('snapshot.zeroed', { found: limitZeroed(found) });
+  return unsettled;
 }
 
 /** Returns the last file without each of the values, which pruning must keep. `paths` are oldest first. */

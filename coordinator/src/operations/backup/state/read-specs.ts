@@ -4,7 +4,6 @@
  */
 import { readCertificate } from '@etcd-agent/pki';
 import type { AdoptionStatus, MemberSpec, Revocations } from '@etcd-agent/protocol';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { connectToAgents, type FailedAgent } from '../../../cluster/agents/query-agents.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import { dialNode, matchesCertificatePin, type NodeLink } from '../../../cluster/link/dial-node.js';
@@ -20,7 +19,7 @@ interface SpecResponse {
   readonly spec: MemberSpec | null;
   readonly certificate: string;
   readonly hasData: boolean;
-  readonly adoptionStage: AdoptionStatus['stage'] | undefined;
+  readonly adoptionStage: AdoptionStatus['stage'];
   /** The agent's etcd user and password, if it has any. */
   readonly login: string | undefined;
   readonly revoked: Revocations | undefined;
@@ -94,22 +93,22 @@ export function isPinnedCertificate(certificate: string | undefined, agent: Agen
 /** Also reads the agent's copy of the state if `local` is given. */
 async function querySpec(link: NodeLink, local: StateDir | undefined): Promise<SpecResponse> {
   try {
-    const [{ spec }, { dataDir }, revocations, login, adoption, stateCopy] = await Promise.all([
+    const [{ spec }, { dataDir }, { lists }, { login }, { stage }, stateCopy] = await Promise.all([
       link.call('spec.get', {}),
       link.call('node.observe', {}),
-      ignoreUnknownMethod(link.call('pki.revocations', {})),
-      ignoreUnknownMethod(link.call('login.get', {})),
-      ignoreUnknownMethod(link.call('adopt.status', {})),
+      link.call('pki.revocations', {}),
+      link.call('login.get', {}),
+      link.call('adopt.status', {}),
       local && readAgentCopy(link, local),
     ]);
     return {
       spec,
       stateCopy,
       certificate: link.certificate,
-      login: login?.login ?? undefined,
-      adoptionStage: adoption?.stage,
+      login: login ?? undefined,
+      adoptionStage: stage,
       hasData: dataDir.kind === 'ours',
-      revoked: revocations?.lists ?? undefined,
+      revoked: lists ?? undefined,
     };
   } finally {
     link.close();

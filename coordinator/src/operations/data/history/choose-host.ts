@@ -1,7 +1,6 @@
 /** Chooses the host that lists the key history. */
 import { ignoreErrors } from '@etcd-agent/platform';
 import { Fault, type KeyChange, LinkError } from '@etcd-agent/protocol';
-import { agentFeatureLevel } from '../../../cluster/agents/query-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { type ArchiveRange, recoveryWindowsOf } from '../../backup/history/plan/recovery-windows.js';
 import { clockSkewProblem, historyQueryMsMax } from '../../backup/history/resolve-recovery-target.js';
@@ -18,7 +17,7 @@ interface HostListing {
   readonly warnings: readonly string[];
 }
 
-/** Prefers a healthy host, then a current agent, then the most complete archive. */
+/** Prefers a healthy host,  then the most complete archive. */
 export async function rankHosts(
   links: readonly NodeLink[],
   archives: readonly ArchiveRange[],
@@ -32,16 +31,12 @@ export async function rankHosts(
         link,
         ranges,
         warnings: [isAbandoned ? [] : await healthWarnings(link), clockSkewProblem(link) ?? []].flat(),
-        level: (await agentFeatureLevel(link).catch(ignoreErrors(Fault, LinkError))) ?? 0,
         first: window?.from.revision ?? Number.MAX_SAFE_INTEGER,
         last: isAbandoned ? (window?.until.revision ?? 0) : 0,
       };
     }),
   );
-  return hosts.sort(
-    (a, b) =>
-      a.warnings.length - b.warnings.length || b.level - a.level || b.last - a.last || a.first - b.first,
-  );
+  return hosts.sort((a, b) => a.warnings.length - b.warnings.length || b.last - a.last || a.first - b.first);
 }
 
 /** A host knows neither the time nor the user of a change that was made while its member or its agent was down. */

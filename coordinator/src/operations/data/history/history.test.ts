@@ -44,12 +44,6 @@ it.each([
     { reason: 'outsideWindow' },
   ],
   ['of leased keys', { ...row, leased: 5 }, { compacted: 0, ranges }, { reason: 'leased' }],
-  [
-    'that an older agent joined',
-    { ...row, leased: undefined },
-    { compacted: 0, ranges },
-    { reason: 'olderAgent' },
-  ],
 ])('a delete %s has an undo only if it works', (_, change, sources, undo) => {
   expect(planKeyUndo(change, sources)).toMatchObject(undo);
 });

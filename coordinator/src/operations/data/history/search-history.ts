@@ -3,9 +3,7 @@ import { ignoreErrors } from '@etcd-agent/platform';
 import {
   type AgentMethods,
   Fault,
-  hasCapability,
   historyLimits,
-  ignoreUnknownMethod,
   type KeyChange,
   type KeyChangeLog,
   LinkError,
@@ -14,7 +12,6 @@ import {
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { PointInTime } from '../../../base/point-in-time.js';
-import { agentFeatureLevel } from '../../../cluster/agents/query-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { ArchiveRange } from '../../backup/history/plan/recovery-windows.js';
 import { tryHostsInOrder } from '../../backup/history/replay-on-hosts.js';
@@ -161,7 +158,7 @@ async function read(
   };
 }
 
-async function queryAgent(
+function queryAgent(
   link: NodeLink,
   { prefix, until, limit, values, abandoned, deletion }: Search,
   since: Bound,
@@ -172,23 +169,12 @@ async function queryAgent(
     until: boundOf(until, link),
     limit,
     values,
+    deletion,
+    history: abandoned ?? null,
+    // For 0.6.0: its agent groups deletions only on request. Drop the flag with that release.
+    ...(deletion === undefined && { groupsDeletions: true }),
   };
-  const groupsDeletions =
-    deletion === undefined && hasCapability(await agentFeatureLevel(link), 'groupedDeletions');
-  const log = await ignoreUnknownMethod(
-    link.call(
-      'history.changes',
-      { ...params, ...(groupsDeletions && { groupsDeletions }), deletion, history: abandoned ?? null },
-      historyLimits.replayMsMax,
-    ),
-  );
-  if (log !== undefined) return log;
-  if (abandoned !== undefined || deletion !== undefined)
-    throw new Failure({
-      exit: 'refused',
-      what: `the search requires a newer etcd-agent on ${link.nodeAddress.name}`,
-    });
-  return { ...(await link.call('history.log', params, historyLimits.replayMsMax)), compacted: 0 };
+  return link.call('history.changes', params, historyLimits.replayMsMax);
 }
 
 function boundOf(moment: PointInTime | undefined, { clock }: NodeLink): Bound {

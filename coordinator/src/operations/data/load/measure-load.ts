@@ -2,13 +2,11 @@
 
 import {
   formatDuration,
-  ignoreUnknownMethod,
   loadReportLimits,
   type NodeLatency,
   type ReadLoad,
   type WriteLoad,
 } from '@etcd-agent/protocol';
-import { suggestedStageCommand } from '../../../base/advice/apply-commands.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
@@ -63,7 +61,7 @@ export async function measureLoad(
           const node = link.nodeAddress.name;
           note(`reading the WAL of ${node}`);
           const { responded, unreachable } = await queryAgents({ links: [link], failures: [] }, () =>
-            supported(link, link.call('load.writes', { sampleMs, limit }, sampleMs + callMsMax)),
+            link.call('load.writes', { sampleMs, limit }, sampleMs + callMsMax),
           );
           if (responded[0] !== undefined) return { node, load: responded[0].value };
           failed.push(...unreachable);
@@ -72,9 +70,7 @@ export async function measureLoad(
       },
     );
     const reads = await progress.phase('Searching the etcd logs for slow reads', () =>
-      queryAgents(connections, (link) =>
-        supported(link, link.call('load.reads', { periodMs, limit }, callMsMax)),
-      ),
+      queryAgents(connections, (link) => link.call('load.reads', { periodMs, limit }, callMsMax)),
     );
     const keyOf = ({ nodeAddress, failure }: FailedAgent) => `${nodeAddress.name} ${failure.parts.what}`;
     const unreachable = [
@@ -95,16 +91,6 @@ export function walSourceRank(
   const isSlow = latencies.some(({ node, latency }) => node === name && latency.slow !== null);
   const staleness = member?.healthy === true ? 0 : member?.responds === true ? 1 : 2;
   return 4 * staleness + 2 * Number(isSlow) + Number(member?.isLeader === true);
-}
-
-async function supported<T>({ nodeAddress: { name } }: NodeLink, call: Promise<T>): Promise<T> {
-  const result = await ignoreUnknownMethod(call);
-  if (result !== undefined) return result;
-  throw new Failure({
-    exit: 'refused',
-    what: `the agent on ${name} is too old for data top`,
-    next: `to upgrade the agent: ${suggestedStageCommand(`install ${name}`)} --package FILE`,
-  });
 }
 
 function noResponse(unreachable: readonly FailedAgent[]): Failure {

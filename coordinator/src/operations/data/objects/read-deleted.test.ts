@@ -89,10 +89,3 @@ it('restores unrelated turnover only by name', async () => {
   expect((await read()).objects).toMatchObject([{ name: 'web' }]);
   expect((await read([nameOf('ci')])).objects).toMatchObject([{ name: 'ci' }]);
 });
-
-it('refers to data log if the agents cannot search by name', async () => {
-  const read = await setUp([web]);
-  await expect(read([nameOf('web')], undefined, { deleted: undefined })).rejects.toMatchObject({
-    parts: { where: expect.arrayContaining([expect.stringMatching(/newer etcd-agent.* data log /)]) },
-  });
-});

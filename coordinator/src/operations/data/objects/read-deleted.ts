@@ -2,7 +2,7 @@
 
 import { decodeLatin1, formatKey, kubernetes, ProtobufMessage, readSegmentFile } from '@etcd-agent/etcd';
 import { withFileReader } from '@etcd-agent/platform';
-import { historyLimits, ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { historyLimits } from '@etcd-agent/protocol';
 import { dataRestoreCommand } from '../../../base/advice/refusals.js';
 import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -150,17 +150,11 @@ async function chooseDeletion(
   const { root, deleted, only } = options;
   if (deleted !== undefined) return { deleted, only, warnings: [] };
   const params = { history, registry: root, names: only.map(kubernetes.normalizeObjectName) };
-  const search = await tryHostsInOrder(context, hosts, async ({ link }) => {
-    const node = link.nodeAddress.name;
-    const found = await context.progress.phase(`Find the latest deletion on ${node}`, () =>
-      ignoreUnknownMethod(link.call('history.findDeleted', params, historyLimits.replayMsMax)),
-    );
-    if (found !== undefined) return found;
-    throw new Failure({
-      exit: 'refused',
-      what: `--only without --deleted requires a newer etcd-agent on ${node}; instead: ${listDeletionsAdvice(root)}`,
-    });
-  });
+  const search = await tryHostsInOrder(context, hosts, ({ link }) =>
+    context.progress.phase(`Find the latest deletion on ${link.nodeAddress.name}`, () =>
+      link.call('history.findDeleted', params, historyLimits.replayMsMax),
+    ),
+  );
   return chooseLatestDeletion(options, search);
 }
 
@@ -179,20 +173,18 @@ function readFromHosts(
   return tryHostsInOrder(context, hosts, async ({ link, warnings }) => {
     const node = link.nodeAddress.name;
     const found = await context.progress.phase(`Find the deleted objects on ${node}`, () =>
-      ignoreUnknownMethod(link.call('history.deletedObjects', params, historyLimits.replayMsMax)),
+      link.call('history.deletedObjects', params, historyLimits.replayMsMax),
     );
-    if (found === undefined)
-      throw new Failure({ exit: 'refused', what: `--objects requires a newer etcd-agent on ${node}` });
     const members = await withTemporarySnapshot(
       context,
       'the deleted objects',
       { link, snapshot: found.file },
       (path) => readMembers(path, request),
     );
-    const isTooOld =
+    const precedesHistory =
       (found.historyAfter ?? 0) >= params.first ||
       (members.length > 0 && members.every(({ object }) => object.bytes === 0));
-    if (isTooOld)
+    if (precedesHistory)
       throw new Failure({
         exit: 'failed',
         what: `the deletion began before the history on ${node}, which starts after revision ${found.historyAfter}`,

@@ -206,7 +206,7 @@ describe('with an older etcd in the topology', () => {
     await fake.cluster.state.write('etcd', 'etcd', sha256);
     for (const node of fake.nodes) {
       node.version = '3.6.4';
-      node.amend('install.begin', { received: 4 });
+      node.amend('install.beginBinary', { received: 4 });
       node.handlers['snapshot.beginBinary'] = () => ({ received: node.store('backup').bytes });
       node.amend('install.file', { version: '3.5.30' });
     }
@@ -229,7 +229,6 @@ describe('with an older etcd in the topology', () => {
 
   it.each<[string, (node: FakeNode) => unknown]>([
     ['one node pins its binary', (node) => node.amend('install.look', { directory: null })],
-    ['one agent cannot install etcd', (node) => Object.assign(node, { level: 1 })],
     ['the archive is missing', () => fake.cluster.state.remove('etcd', sha256)],
   ])('keeps the installed etcd if %s', async (_, arrange) => {
     await arrange(fake.nodes[2]);
@@ -241,7 +240,7 @@ describe('with an older etcd in the topology', () => {
     await fake.cluster.state.write(x64Header, 'etcd', sha256);
     for (const node of fake.nodes) node.amend('install.look', { architecture: 'x64' });
     fake.nodes[2].amend('install.look', { architecture: 'arm64' });
-    for (const node of fake.nodes) node.fail('install.begin');
+    for (const node of fake.nodes) node.fail('install.beginBinary');
     await fake.run(await restore());
     expect(programs()).toEqual(onEveryNode('package'));
   });
@@ -262,11 +261,6 @@ describe('with an older etcd in the topology', () => {
   it('refuses a snapshot from after the upgrade', async () => {
     fake.nodes[0].amend('snapshot.describe', { backend: { clusterVersion: '3.6.0' } });
     await expect(fake.plan(await restore())).rejects.toThrow('written by a newer etcd');
-  });
-
-  it('refuses if an agent is too old to switch', async () => {
-    fake.nodes[2].level = 2;
-    await expect(fake.plan(await restore())).rejects.toThrow('a restore that downgrades');
   });
 });
 

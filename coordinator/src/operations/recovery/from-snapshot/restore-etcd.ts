@@ -1,11 +1,8 @@
 /** Selects the etcd binary for a restore and records the previous binary for `restore undo`. */
 
 import { parseEtcdVersion } from '@etcd-agent/etcd';
-import { hasCapability } from '@etcd-agent/protocol';
 import type { Progress } from '../../../base/progress.js';
 import { requireAnswers } from '../../../cluster/agents/optional-query.js';
-import { requireCapability } from '../../../cluster/agents/plan/require-agents.js';
-import { agentFeatureLevels } from '../../../cluster/agents/query-agents.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { ClusterRecord, EtcdBinaries } from '../../../store/state/records.js';
@@ -26,8 +23,7 @@ export async function observeRestoreEtcd(
   links: readonly NodeLink[],
   progress: Progress,
 ): Promise<RestoreEtcdChoice> {
-  const connections = { links, failures: [] };
-  const responded = await requireAnswers(connections.links, 'the installed etcd', (link) =>
+  const responded = await requireAnswers(links, 'the installed etcd', (link) =>
     link.call('install.look', {}),
   );
   const installed = responded.flatMap(({ nodeAddress, value: { etcd, installed: file } }) => {
@@ -48,16 +44,10 @@ export async function observeRestoreEtcd(
   if (!(await state.names('etcd')).includes(sha256)) return choose();
   // Do the same if a host cannot run the archive's etcd.
   if ((await architectureRefusals(state.file('etcd', sha256), links)).length > 0) return choose();
-  const levels = await agentFeatureLevels(connections);
-  // Keep the installed etcd if any agent is too old to upgrade or downgrade etcd from a file.
-  if ([...levels.values()].some((level) => !hasCapability(level, 'upgrades'))) return choose();
   const version = await progress.phase('Upload etcd to the hosts', (report) =>
     stageEtcdOnNodes(state, links, sha256, report),
   );
-  const etcd = choose({ program: sha256, version: parseEtcdVersion(version)! });
-  if (etcd.change !== undefined)
-    requireCapability(levels, 'downgradingRestores', `a restore that downgrades to etcd ${version}`);
-  return etcd;
+  return choose({ program: sha256, version: parseEtcdVersion(version)! });
 }
 
 export function savePreviousEtcdBinaries(

@@ -94,8 +94,9 @@ it.each([
   expect(distributed()).toEqual(expected);
 });
 
-it('does not start a stopped survivor before the confirmation', async () => {
-  Object.assign(fake.nodes[0], { isRunning: false, level: 10 });
+it('does not start a stopped learner before the confirmation', async () => {
+  fake.nodes[0].isRunning = false;
+  Object.assign(fake.nodes[0].log, { isLearner: true });
   expect((await choose()).preview).toHaveProperty('unreadable');
   expect(fake.nodes[0].isRunning).toBe(false);
 });

@@ -22,13 +22,11 @@ it("reports each node's own disk, and does not mistake a failed report for an em
   const damage = { kind: 'startsFail', reason: 'a hole in the WAL' } as const;
   fake.nodes[0].damage = damage;
   fake.nodes[1].fail('disk.report');
-  fake.nodes[2].level = 11;
-  delete fake.nodes[2].handlers['disk.damage'];
   expect(await observe(fake)).toMatchObject({
     nodes: [
       { kind: 'reported', report: { node: 'etcd0' }, damage },
       { kind: 'silent', etcdAnswers: false },
-      { kind: 'reported', report: { node: 'etcd2' }, agentLevel: 11 },
+      { kind: 'reported', report: { node: 'etcd2' }, damage: { kind: 'none' } },
     ],
     reads: [],
   });

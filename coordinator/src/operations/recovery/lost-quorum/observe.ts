@@ -1,10 +1,9 @@
 /** Collects the inputs for planning a recovery: each agent's disk report, and whether any member still serves reads. */
 
 import type { EtcdVersion } from '@etcd-agent/etcd';
-import { hasCapability } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../../base/context.js';
 import { withPeerTlsErrors } from '../../../cluster/agents/peer-tls.js';
-import { agentFeatureLevel, queryAgents } from '../../../cluster/agents/query-agents.js';
+import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { SlowAgentFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
@@ -116,7 +115,6 @@ async function probeMembers(
 }
 
 async function observeDisk(link: NodeLink): Promise<ReportedDisk> {
-  const agentLevel = await agentFeatureLevel(link);
-  const damage = hasCapability(agentLevel, 'damageReports') ? await link.call('disk.damage', {}) : undefined;
-  return { report: await link.call('disk.report', {}), agentLevel, damage };
+  const damage = await link.call('disk.damage', {});
+  return { report: await link.call('disk.report', {}), damage };
 }

@@ -3,11 +3,7 @@
 import type { StoredSnapshot } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
-import {
-  forgetOnHost,
-  type SalvagedSnapshot,
-  salvageOnHosts,
-} from '../../backup/salvage/salvage-on-hosts.js';
+import { type SalvagedSnapshot, salvageOnHosts } from '../../backup/salvage/salvage-on-hosts.js';
 import type { HostSurvey } from '../../backup/salvage/survey-hosts.js';
 import { refuseDamagedMember } from '../../backup/snapshots/snapshot-defects.js';
 import type { HostedSnapshot } from '../../backup/snapshots/sources/located-snapshot.js';
@@ -69,7 +65,7 @@ export async function saveOnHost(
   return { link, snapshot };
 }
 
-/** A dry run tests only the original. An older agent would keep it, and then lack the space for the recovery. */
+/** A dry run tests the snapshot only on its own host. */
 async function prepareHosted(
   context: RecoveryContext,
   saved: HostedSnapshot,
@@ -81,11 +77,5 @@ async function prepareHosted(
   const prepared = await withOpenSnapshot(progress, hostedSource(context, saved), (snapshot) =>
     prepareSnapshot({ cluster, progress, links, isQuorumLost: true }, snapshot, options.exact),
   );
-  if (options.dryRun) {
-    const temporary = new Set([original.sha256, prepared.reviewed.data.copy.sha256]);
-    // Without a replay, the result can be a backup that the host already had.
-    if (original.origin !== 'received') temporary.delete(original.sha256);
-    for (const sha256 of temporary) await forgetOnHost(link, sha256);
-  }
   return { ...prepared, original };
 }

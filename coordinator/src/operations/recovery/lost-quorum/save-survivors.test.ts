@@ -27,16 +27,16 @@ it('does not settle for the database if the replay fails', async () => {
   expect(node.snapshotContents).toEqual([]);
 });
 
-it('with an older agent, starts etcd and waits until it has applied the last entry', async () => {
+it('on a learner, starts etcd and waits until it has applied the last entry', async () => {
   node.log.committed = 97;
   node.before['disk.report'] = () => node.log.committed++;
-  await save({ etcd: 'stopped', hasOlderAgent: true });
+  await save({ etcd: 'stopped', isLearner: true });
   expect(node).toMatchObject({ snapshotContents: ['etcd0 data'], isRunning: true, log: { committed: 100 } });
 });
 
 it('saves nothing if etcd stalls before the last entry', async () => {
   node.log.committed = 99;
-  await expect(save({ etcd: 'stopped', hasOlderAgent: true })).rejects.toMatchObject({
+  await expect(save({ etcd: 'stopped', isLearner: true })).rejects.toMatchObject({
     parts: { cause: expect.stringContaining('at index 99') },
   });
   expect(node.snapshotContents).toEqual([]);

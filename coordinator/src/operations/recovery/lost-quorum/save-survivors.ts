@@ -7,7 +7,7 @@ import { observeUntil, systemClock } from '@etcd-agent/platform';
 import type { StoredSnapshot } from '@etcd-agent/protocol';
 import { formatDuration } from '@etcd-agent/protocol';
 import { restoreCopiesAdvice } from '../../../base/advice/salvage-copies.js';
-import { coordinator, rerunCommand } from '../../../base/advice/suggested-commands.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import type { PhaseReporter } from '../../../base/progress.js';
 import { callWithProgress } from '../../../cluster/agents/data-call.js';
@@ -52,16 +52,14 @@ export async function saveSurvivorSnapshot(
 
 /** The member's database lacks log entries, and they could not be applied. */
 class UnappliedLogFailure extends Failure {
-  constructor({ node, keptIndex, replayBlocker, report }: SurvivingMember, reason: Failure) {
+  constructor({ node, keptIndex, report }: SurvivingMember, reason: Failure) {
     super(
       {
         exit: 'refused',
         what: `cannot save a snapshot of ${node} that includes its raft log up to index ${keptIndex}; no data was moved`,
         cause: reason.parts.what,
         next: [
-          replayBlocker === 'olderAgent'
-            ? `upgrade the etcd-agent package on ${node}, so that the agent can replay the log, then: ${rerunCommand()}`
-            : (reason.parts.next ?? `${coordinator()} explain ${node}`),
+          reason.parts.next ?? `${coordinator()} explain ${node}`,
           `to recover from another node: ${coordinator()} recover --from NODE`,
           `or stop its etcd, and ${restoreCopiesAdvice([{ node, path: report.dataDir ?? '' }])}`,
         ].join('\n'),

@@ -176,6 +176,7 @@ export class FakeNode {
       'snapshot.ofWal': () => this.store(`${this.data?.content ?? refuse('no data')} and log`),
       'snapshot.ofOperation': ({ operation }) =>
         this.store(this.quarantines.get(operation)?.content ?? refuse('no quarantine')),
+      'snapshot.defects': () => ({ defects: {} }),
       'snapshot.withoutMetadata': () => ({ names: [] }),
       'snapshot.zeroed': () => ({ unsettled: [] }),
       'snapshot.check': () => ({ defect: null }),

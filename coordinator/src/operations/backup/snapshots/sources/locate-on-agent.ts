@@ -151,7 +151,7 @@ export function locatedAgentSnapshot(link: NodeLink, snapshot: StoredSnapshot): 
         const failure = toNodeFailure(link.nodeAddress, error);
         // A lost connection says nothing about the snapshot.
         if (!(error instanceof Fault)) throw failure;
-        // An older agent deletes a replay when its connection is reset.
+        // The agent may have deleted a working copy, which a rerun creates again.
         const advice =
           snapshot.origin === 'scheduled' ? refusalAdvice.snapshotDamaged() : { next: rerunAdvice };
         throw new Failure({ ...failure.parts, ...advice }, { cause: error });

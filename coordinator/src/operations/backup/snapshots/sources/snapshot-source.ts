@@ -16,11 +16,8 @@ import { withPlaintextSnapshot } from './located-snapshot.js';
 
 export interface SnapshotSource
   extends Pick<LocatedSnapshot, 'name' | 'sha256' | 'listing' | 'host' | 'defect'> {
-  /**
-   * Downloads and decrypts the snapshot if necessary. The path is valid only until `use` returns. The download of a replay
-   * deletes it from its host, unless `keepsHostCopy` is set.
-   */
-  withFile<T>(use: (path: string) => Promise<T>, options?: { readonly keepsHostCopy: boolean }): Promise<T>;
+  /** Downloads and decrypts the snapshot if necessary. The path is valid only until `use` returns. */
+  withFile<T>(use: (path: string) => Promise<T>): Promise<T>;
 }
 
 export function locatedSource(context: DownloadContext, located: LocatedSnapshot): SnapshotSource {
@@ -97,7 +94,7 @@ export async function withSelectedKeys<T>(
       try {
         return await callWithProgress(link, report, 'snapshot.selectKeys', { sha256, keys });
       } catch (error) {
-        // An older agent, or one without disk space, can still send the whole file.
+        // An agent without disk space can still send the whole file.
         if (!(error instanceof Fault) || error.kind === 'refused')
           throw hostedReadFailure(link, source.name, error);
         showNotice(`downloading the whole snapshot instead: ${error.message}`);

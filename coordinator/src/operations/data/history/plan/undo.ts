@@ -5,7 +5,7 @@ import type { ArchiveRange } from '../../../backup/history/plan/recovery-windows
 export type KeyUndoPlan =
   /** `from` selects a history that a restore has abandoned. */
   | { readonly kind: 'restore'; readonly keys: number; readonly from: string | undefined }
-  | { readonly kind: 'none'; readonly reason: 'notDeleted' | 'leased' | 'outsideWindow' | 'olderAgent' };
+  | { readonly kind: 'none'; readonly reason: 'notDeleted' | 'leased' | 'outsideWindow' };
 
 /** The states of one history that can still be read. */
 export interface KeyUndoSources {
@@ -20,8 +20,6 @@ export function planKeyUndo(
 ): KeyUndoPlan {
   if (operation !== 'delete') return { kind: 'none', reason: 'notDeleted' };
   if (leased === keys) return { kind: 'none', reason: 'leased' };
-  // An older agent joins unrelated deletes, and ignores the updates between them.
-  if (leased === undefined && revision < lastRevision) return { kind: 'none', reason: 'olderAgent' };
   const restore = { kind: 'restore', keys: keys - (leased ?? 0), from: undefined } as const;
   const isCurrent = compacted !== null;
   if (isCurrent && compacted < revision) return restore;

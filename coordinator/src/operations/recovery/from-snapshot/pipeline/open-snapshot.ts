@@ -5,7 +5,7 @@ import { decodeLatin1, editSnapshot, readStoredAuth, scanSnapshot } from '@etcd-
 import { rpcLimits } from '@etcd-agent/protocol';
 import type { PhaseReporter, Progress } from '../../../../base/progress.js';
 import { callWithProgress } from '../../../../cluster/agents/data-call.js';
-import { canKeepDataOnHost, type SnapshotCopy } from '../../../../cluster/agents/distribute.js';
+import type { SnapshotCopy } from '../../../../cluster/agents/distribute.js';
 import { runOnAgent } from '../../../../cluster/agents/query-agents.js';
 import { withBusyRetry } from '../../../../cluster/link/wait-while-busy.js';
 import {
@@ -36,13 +36,13 @@ export interface OpenSnapshot extends DatabaseFindings {
   edit(edits: readonly KeyEdit[], report: PhaseReporter, auth?: AuthTables): Promise<SnapshotCopy>;
 }
 
-/** Downloads the snapshot from a host only if its agent cannot review it, or if its users must be read. */
+/** Downloads the snapshot from a host only if its users must be read. */
 export async function withOpenSnapshot<T>(
   progress: Progress,
   { name, host, defect, withFile }: SnapshotSource,
   use: (snapshot: OpenSnapshot) => Promise<T>,
 ): Promise<T> {
-  if (host === undefined || !(await runOnAgent(host.link, canKeepDataOnHost)))
+  if (host === undefined)
     return withFile(async (path) =>
       use(await progress.phase('Read the snapshot', () => openSnapshotFile(path, name, defect))),
     );
@@ -55,8 +55,7 @@ export async function withOpenSnapshot<T>(
         resolve(downloaded);
         return closed.promise;
       };
-      // The review continues on the host, whose copy is installed if the users need no edit.
-      download = withFile(keepOpen, { keepsHostCopy: true }).catch(reject);
+      download = withFile(keepOpen).catch(reject);
     });
     return path;
   };

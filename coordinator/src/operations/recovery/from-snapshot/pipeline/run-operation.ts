@@ -2,7 +2,7 @@
 
 import { clearAuthTokens, quorum } from '@etcd-agent/etcd';
 import type { OperationView } from '@etcd-agent/protocol';
-import { type ClusterOperation, Fault, ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { type ClusterOperation, Fault } from '@etcd-agent/protocol';
 import { warning } from '../../../../base/advice/warning.js';
 import type { Cancellation, Outage } from '../../../../base/cancellation.js';
 import { Failure } from '../../../../base/failure.js';
@@ -146,7 +146,7 @@ export class OperationRun implements Outage {
     const { kind } = this.description;
     if (kind === 'recover' || kind === 'readdress' || this.record.switchTo !== undefined) return;
     await this.onEveryNode('Prepare the restored data on every node', (link, report) =>
-      ignoreUnknownMethod(callWithProgress(link, report, 'operation.stage', this.params)),
+      callWithProgress(link, report, 'operation.stage', this.params),
     );
   }
 

@@ -34,13 +34,6 @@ it.each([
   await expect(testBackup()).rejects.toThrow('different results');
 });
 
-it('rejects a snapshot that an older agent cannot restore', async () => {
-  fake.nodes[2].level = 11;
-  delete fake.nodes[2].handlers['snapshot.test'];
-  fake.nodes[2].fail('snapshot.verify');
-  await expect(testBackup()).rejects.toThrow('snapshot.verify failed');
-});
-
 it('rejects a snapshot if the next etcd binary fails on any node', async () => {
   fake.nodes[2].fail('snapshot.verifyWith');
   await expect(testBackup('b'.repeat(64))).rejects.toThrow('snapshot.verifyWith failed');

@@ -1,12 +1,10 @@
 /** Checks that the nodes' etcd can serve a distributed snapshot. Equal bytes need only one test per etcd version. */
 
 import type { SnapshotContent } from '@etcd-agent/protocol';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 import type { PhaseReporter } from '../../../../base/progress.js';
 import { callWithProgress } from '../../../../cluster/agents/data-call.js';
-import { canKeepDataOnHost } from '../../../../cluster/agents/distribute.js';
 import { installedEtcdVersions } from '../../../../cluster/agents/etcd-versions.js';
 import { runOnAllAgents } from '../../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../../cluster/link/dial-node.js';
@@ -31,8 +29,7 @@ export async function testCopies(
     report.note(`${link.nodeAddress.name}: running a test restore`);
     if (binary !== undefined)
       return callWithProgress(link, report, 'snapshot.verifyWith', { sha256, program: binary });
-    const result = await ignoreUnknownMethod(callWithProgress(link, report, 'snapshot.test', { sha256 }));
-    return result ?? callWithProgress(link, report, 'snapshot.verify', { sha256, trial: true });
+    return callWithProgress(link, report, 'snapshot.test', { sha256 });
   });
   const contents = tested.flatMap(({ verified }) => verified?.content ?? []);
   const [first] = contents;
@@ -49,12 +46,10 @@ export async function testCopies(
 /** Prefers the source, which may have tested the snapshot already. */
 async function chooseTesters(source: NodeLink, links: readonly NodeLink[]): Promise<NodeLink[]> {
   const versions = await installedEtcdVersions({ links });
-  const isCurrent = await runOnAllAgents(links, canKeepDataOnHost);
   const testers = new Map<string | NodeLink, NodeLink>();
-  for (const [at, link] of links.entries()) {
+  for (const link of links) {
     const { name } = link.nodeAddress;
-    // An older agent may not stage its data, so only its own test finds a problem before the members stop.
-    const group = (isCurrent[at] ? versions.get(name)?.text : undefined) ?? link;
+    const group = versions.get(name)?.text ?? link;
     if (!testers.has(group) || source.nodeAddress.name === name) testers.set(group, link);
   }
   return [...testers.values()];

@@ -8,7 +8,7 @@ export interface NodeSpace {
   readonly name: string;
   readonly dataDir: string;
   readonly freeBytes: number;
-  /** Undefined for an older agent. */
+  /** Undefined if the query failed. */
   readonly work?:
     | { readonly otherDiskBytes: number; readonly memberCopyBytes: number; readonly databaseBytes: number }
     | undefined;

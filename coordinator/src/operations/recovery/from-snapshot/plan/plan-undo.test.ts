@@ -115,7 +115,7 @@ describe('undoing a restore', () => {
     it.each<[string, readonly RestoreUndoNode[], Partial<RestoreUndoFacts>]>([
       ['etcd cannot bump the revision', logged, { canBump: false }],
       ['the restore returned to an older etcd', logged, { switchesTo: '3.5.30' }],
-      ['agents are older', allNodes, {}],
+      ['no log is readable', allNodes, {}],
       ['the logs of a majority are not known', [logged[0]!, ...allNodes.slice(1)], {}],
       ['an undo has already started', logged, { unfinished: true, started: true }],
     ])('reports that the revision goes back if %s', (_, nodes, change) => {

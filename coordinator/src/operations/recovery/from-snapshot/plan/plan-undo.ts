@@ -17,10 +17,7 @@ export type RestoreUndoNode = { readonly name: string } & (
       readonly kind: 'linked';
       /** The cluster ID of the data that the restore quarantined, or null if no WAL was quarantined. */
       readonly quarantined: string | null;
-      /**
-       * The position of the last raft entry in the quarantined data, or undefined if the agent cannot snapshot that
-       * data.
-       */
+      /** The position of the last raft entry in the quarantined data, or undefined if its WAL is unreadable. */
       readonly log?: RaftPosition | undefined;
       /** The cluster ID found in the current data directory, or null if no ID can be read. */
       readonly data: string | null;

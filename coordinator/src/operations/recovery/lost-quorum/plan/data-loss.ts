@@ -51,7 +51,7 @@ function coversAllWals(
   const kept = { term: lastTerm, index: keptIndex };
   const covered = nodes.flatMap((node) => {
     // A WAL that etcd rejects, or whose last record is torn, may have had more entries.
-    if (node.kind !== 'reported' || node.damage?.kind === 'startsFail') return [];
+    if (node.kind !== 'reported' || node.damage.kind === 'startsFail') return [];
     const { data } = node.report;
     if (data.kind !== 'wal' || data.end.kind !== 'read' || data.end.torn) return [];
     const end = { term: data.end.lastTerm, index: data.end.lastIndex };
@@ -103,8 +103,7 @@ function missingFrom(
 
 /** The WAL next to a damaged database still shows what the cluster had committed. */
 function damagedLog({ report: { data }, damage }: ReportedDisk): { memberId: string; index: string }[] {
-  if (damage === undefined || damage.kind === 'none' || data.kind !== 'wal' || data.end.kind !== 'read')
-    return [];
+  if (damage.kind === 'none' || data.kind !== 'wal' || data.end.kind !== 'read') return [];
   return [{ memberId: data.memberId, index: data.end.commit }];
 }
 
@@ -132,7 +131,7 @@ function keptSentence(node: string, { kept, coversAllWals }: DataLossEstimate): 
 }
 
 function furtherSentences(
-  { node, committed, keptIndex, replayBlocker }: SurvivingMember,
+  { node, committed, keptIndex }: SurvivingMember,
   { missing, unconfirmed }: DataLossEstimate,
 ): string[] {
   const sentences: string[] = [];
@@ -144,8 +143,6 @@ function furtherSentences(
     sentences.push(
       `${entries(unconfirmed)} at the end of the raft log on ${node} ${unconfirmed === '1' ? 'was' : 'were'} never marked as committed and will be discarded. This may include acknowledged writes.`,
     );
-  if (unconfirmed !== '0' && replayBlocker === 'olderAgent')
-    sentences.push(`To keep the whole log, first upgrade the etcd-agent package on ${node}.`);
   if (keptIndex !== committed)
     sentences.push(
       `The whole raft log on ${node} is kept, including ${entries(String(BigInt(keptIndex) - BigInt(committed)))} not marked as committed. Writes that timed out may therefore take effect.`,

@@ -4,9 +4,7 @@ import type { MemberConnectivity } from '../../../../cluster/members/plan/tls-fa
 
 export interface ReportedDisk {
   readonly report: DiskReport;
-  readonly agentLevel: number;
-  /** Older agents do not report this. */
-  readonly damage?: DataDamage | undefined;
+  readonly damage: DataDamage;
 }
 
 export type ObservedNode = { readonly name: string } & (

@@ -56,7 +56,7 @@ describe('a recovery is refused', () => {
     });
   });
 
-  it('if a majority has its data, even if an older agent misreports the voters as learners', () => {
+  it('if a majority has its data, even if the database misreports the voters as learners', () => {
     const stopped = [1, 2].map((at) => asLearners(reachableNode(at, 3, { etcd: 'stopped' })));
     expect(planQuorumRecovery(recoveryInputs([reachableNode(0, 3, 'wiped'), ...stopped]))).toMatchObject({
       kind: 'start',
@@ -171,7 +171,7 @@ describe('the surviving member that is recommended as the recovery source', () =
       'index 101 in term 3',
     ],
     ['every committed entry', { committed: 90, more: 1, term: 3 }, {}, 'highest commit index'],
-    ['an agent that can replay its log', { more: 5, hasOlderAgent: true }, { more: 4 }, 'up to index 104'],
+    ['a log that can be replayed', { more: 5, isLearner: true }, { more: 4 }, 'up to index 104'],
   ])('has %s', (_title, worse, better, reason) => {
     const wiped = [2, 3, 4].map((at) => reachableNode(at, 5, 'wiped'));
     const plan = recovery(
@@ -184,7 +184,7 @@ describe('the surviving member that is recommended as the recovery source', () =
   it('has the highest commit index if a longer log cannot be replayed', () => {
     const plan = recovery(
       recoveryInputs([
-        reachableNode(0, 5, { committed: 90, more: 20, hasOlderAgent: true }),
+        reachableNode(0, 5, { committed: 90, more: 20, isLearner: true }),
         reachableNode(1, 5, { committed: 95 }),
         reachableNode(2, 5, 'wiped'),
         reachableNode(3, 5, 'wiped'),
@@ -290,14 +290,14 @@ describe('the potential data loss', () => {
     });
   });
 
-  it("includes entries seen on other members and, with an older agent, the survivor's uncommitted log tail", () => {
+  it("includes entries seen on other members and a learner's uncommitted log tail", () => {
     const other = reachableNode(1, 3, {
       committed: 0,
       etcd: 'stopped',
       remembers: { 1: 130, 2: 125, 7: 900 },
     });
     const losses = recovery(
-      recoveryInputs([reachableNode(0, 3, { more: 3, hasOlderAgent: true }), noData(other), wiped[1]!]),
+      recoveryInputs([reachableNode(0, 3, { more: 3, isLearner: true }), noData(other), wiped[1]!]),
     ).chosen.losses;
     expect(losses.missing).toEqual({ entries: '30', memberId: memberIdOf(1), index: '130', by: 'etcd1' });
     expect(losses.unconfirmed).toBe('3');
@@ -309,7 +309,6 @@ describe('for any combination of disks', () => {
     etcd: fc.constantFrom('runs' as const, 'stopped' as const),
     committed: fc.integer({ min: 20, max: 60 }),
     more: fc.integer({ min: 0, max: 4 }),
-    hasOlderAgent: fc.boolean(),
     term: fc.integer({ min: 1, max: 3 }),
     remembers: fc.dictionary(
       fc.constantFrom<string>('0', '1', '2', '3', '4'),

@@ -226,7 +226,7 @@ function whyUnusable(
   { report, damage }: ReportedDisk,
   clusterId: string,
 ): { why: string; override?: string } {
-  if (damage?.kind === 'database') return { why: damage.reason, override: damage.override };
+  if (damage.kind === 'database') return { why: damage.reason, override: damage.override };
   return { why: noUsableDataReason(report, clusterId) };
 }
 
@@ -244,7 +244,7 @@ function dataDirsOf({ nodes, cluster }: RecoveryInputs): ObservedDisks['dataDirs
     if (each.kind !== 'reported') return [];
     const { data, dataDir } = each.report;
     const hasData = data.kind === 'wal' ? data.clusterId === cluster.clusterId : data.kind === 'unknown';
-    return dataDir !== null && (hasData || each.damage?.kind === 'database')
+    return dataDir !== null && (hasData || each.damage.kind === 'database')
       ? [{ node: each.name, path: dataDir }]
       : [];
   });

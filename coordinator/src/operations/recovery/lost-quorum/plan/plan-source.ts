@@ -1,6 +1,6 @@
 /**
  * Chooses between the two sources of a recovery: one survivor's data, or a salvage, which combines a base and a log from
- * any hosts. A sound survivor is preferred unless a salvage keeps more, because it works with every agent and etcd version.
+ * any hosts. A sound survivor is preferred unless a salvage keeps more, because it works with every etcd version.
  */
 
 import { salvage } from '@etcd-agent/etcd';

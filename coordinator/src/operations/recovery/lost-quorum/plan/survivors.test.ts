@@ -62,7 +62,7 @@ test.each([
   ['has uncommitted entries', 'replay', node(0, { more: 1 }, { etcd: memberList('voter', 'learner') })],
   ['is a learner', 'none', node(1, { more: 1 }, { etcd: memberList('voter', 'learner') })],
   ['stopped before it saved its database', 'replay', node(0, stopped)],
-  ['stopped with an older agent', 'ownEtcd', node(0, { ...stopped, hasOlderAgent: true })],
+  ['stopped as a learner', 'ownEtcd', node(0, { ...stopped, isLearner: true })],
 ])('if a survivor %s, its catch-up method is %s', (_, method, survivor) => {
   expect(rank(survivor).map(logCatchUpMethod)).toEqual([method]);
 });
@@ -97,12 +97,10 @@ test.each<[string, ObservedNode[]]>([
 });
 
 test('the plan states the greatest known loss, and takes no recovery point from a previous member', () => {
-  const disk = { more: 3, hasOlderAgent: true, servedIndex: 90, remembers: { 1: 110, 2: 130 } };
+  const disk = { more: 3, isLearner: true, servedIndex: 90, remembers: { 1: 110, 2: 130 } };
   const plan = planOf(node(0, disk, { served: { memberId: memberIdOf(9) } }));
   const losses = describeDataLoss(plan.chosen);
-  expect(losses.join(' ')).toMatch(
-    /point is unknown.*At least 30 entries.*3 entries .* discarded.*first upgrade/,
-  );
+  expect(losses.join(' ')).toMatch(/point is unknown.*At least 30 entries.*3 entries .* discarded/);
   expect(gradeRecovery(plan).caveats).toEqual(losses);
 });
 

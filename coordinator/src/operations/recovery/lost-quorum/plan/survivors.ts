@@ -5,7 +5,7 @@
  * therefore be anywhere in its log, so a recovery keeps the whole log, and ranks the logs as a raft election does.
  */
 import { compareRaftPositions, isWalBehind, type WalPosition } from '@etcd-agent/etcd';
-import { type DiskReport, hasCapability, type ReportedMember } from '@etcd-agent/protocol';
+import type { DiskReport, ReportedMember } from '@etcd-agent/protocol';
 import type { ObservedNode, RecoveryInputs } from './inputs.js';
 
 export interface SurvivingMember extends MemberData {
@@ -15,7 +15,7 @@ export interface SurvivingMember extends MemberData {
    * Why the agent cannot replay the WAL with a temporary etcd, or null if it can. Without a replay, only the member's
    * own etcd can apply entries, and it stops at the commit index.
    */
-  readonly replayBlocker: 'olderAgent' | 'learner' | null;
+  readonly replayBlocker: 'learner' | null;
   /** The error with which etcd keeps rejecting this data. Such a member is the last choice. */
   readonly startError?: string | undefined;
 }
@@ -53,10 +53,10 @@ interface MemberData {
 /** Returns the survivors, most up to date first. */
 export function rankSurvivors({ cluster, nodes }: RecoveryInputs): SurvivingMember[] {
   const found = nodes.flatMap((node) => {
-    if (node.kind !== 'reported' || node.damage?.kind === 'database') return [];
+    if (node.kind !== 'reported' || node.damage.kind === 'database') return [];
     const data = memberDataIn(node.report, cluster.clusterId, nodes);
-    const startError = node.damage?.kind === 'startsFail' ? node.damage.reason : undefined;
-    return data === undefined ? [] : [{ ...asSurvivor(data, node.agentLevel), startError }];
+    const startError = node.damage.kind === 'startsFail' ? node.damage.reason : undefined;
+    return data === undefined ? [] : [{ ...asSurvivor(data), startError }];
   });
   const [furthest] = found.sort(mostUpToDateFirst);
   if (furthest === undefined) return [];
@@ -67,13 +67,11 @@ export function rankSurvivors({ cluster, nodes }: RecoveryInputs): SurvivingMemb
   return [...current.filter((each) => !failing.includes(each)), ...failing];
 }
 
-function asSurvivor(data: MemberData, agentLevel: number): SurvivingMember {
+function asSurvivor(data: MemberData): SurvivingMember {
   const { members, memberId, committed, lastIndex } = data;
   // A learner cannot elect itself, so a temporary etcd would never serve its data.
   if (members.some(({ id, role }) => id === memberId && role === 'learner'))
     return { ...data, keptIndex: committed, replayBlocker: 'learner' };
-  if (!hasCapability(agentLevel, 'walReplay'))
-    return { ...data, keptIndex: committed, replayBlocker: 'olderAgent' };
   return { ...data, keptIndex: maxDecimalString(lastIndex, committed), replayBlocker: null };
 }
 

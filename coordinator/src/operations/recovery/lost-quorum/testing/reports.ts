@@ -19,16 +19,14 @@ export interface FakeDisk {
   /** The last log index that the agent observed for each member. The raft term is taken from `term`. */
   readonly remembers?: Readonly<Record<number, number>>;
   readonly servedIndex?: number;
-  readonly hasOlderAgent?: boolean;
+  readonly isLearner?: boolean;
   readonly paused?: boolean;
   readonly service?: DiskReport['service']['kind'];
 }
 
 /** A reachable node in a cluster with `voters` voting members. */
 export function reachableNode(at: number, voters: number, disk: FakeDisk | 'wiped'): ObservedNode {
-  const name = `etcd${at}`;
-  const agentLevel = disk !== 'wiped' && disk.hasOlderAgent ? 10 : 11;
-  return { name, kind: 'reported', report: report(at, voters, disk), agentLevel };
+  return { name: `etcd${at}`, kind: 'reported', report: report(at, voters, disk), damage: { kind: 'none' } };
 }
 
 export function unreachableNode(at: number, etcdAnswers = false): ObservedNode {
@@ -48,11 +46,12 @@ export function recoveryInputs(
 }
 
 function report(at: number, voters: number, disk: FakeDisk | 'wiped'): DiskReport {
+  const isLearner = disk !== 'wiped' && disk.isLearner === true;
   const members = Array.from({ length: voters }, (_, index) => ({
     id: memberIdOf(index),
     name: `etcd${index}`,
     peerURLs: [`https://10.0.0.1${index}:2380`],
-    role: 'voter' as const,
+    role: isLearner && index === at ? ('learner' as const) : ('voter' as const),
   }));
   const base = {
     node: `etcd${at}`,
@@ -91,7 +90,7 @@ function report(at: number, voters: number, disk: FakeDisk | 'wiped'): DiskRepor
             clusterId,
             memberId: memberIdOf(at),
             healthy: disk.healthy === true,
-            isLearner: false,
+            isLearner,
             revision: String(committed - 10),
             appliedIndex: String(committed),
             term: String(term),
@@ -117,6 +116,7 @@ function report(at: number, voters: number, disk: FakeDisk | 'wiped'): DiskRepor
               revision: String(committed - 12),
               consistentIndex: String(committed - 2),
               members,
+              ...(isLearner && { membersFrom: 'log' as const }),
             },
     },
     remembered: Object.entries(disk.remembers ?? {}).map(([owner, index]) => ({
