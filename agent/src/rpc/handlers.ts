@@ -6,7 +6,7 @@
 import { readUnitLog, redactForSharing } from '@etcd-agent/platform';
 import {
   type AgentMethods,
-  currentAgentLevel,
+  agentLevel,
   Fault,
   type MemberSpec,
   type RpcHandlers,
@@ -71,7 +71,7 @@ const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
     };
   },
 
-  'agent.level': async () => ({ level: currentAgentLevel }),
+  'agent.level': async () => ({ level: agentLevel }),
 
   async 'peer.whoami'(_params, { self, caller }) {
     return { node: self.node, sourceAddress: caller.channel.remoteAddress };

@@ -31,7 +31,7 @@ export function fakeLink(nodeAddress: NodeAddress, handlers: Handlers, generatio
     hello: {
       cluster: 'c1',
       node: nodeAddress.name,
-      version: '0',
+      version: '0.7.0',
       now: '2026-01-02T00:00:00.000Z',
       generation,
     },

@@ -98,6 +98,12 @@ export {
   utcText,
 } from './outages/outage-text.js';
 export {
+  addedResultFields,
+  agentLevel,
+  isBeforePreviousRelease,
+  previousRelease,
+} from './previous-release.js';
+export {
   type Action,
   type Actions,
   commandAction,

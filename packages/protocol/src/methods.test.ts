@@ -2,9 +2,13 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { agentMethods, enrolmentMethods, membershipMethods } from './methods.js';
+import { encodeMessage } from './rpc/codec.js';
 import { rpcLimits } from './rpc/limits.js';
 import { defineMethods, type MethodTable, pemSchema } from './rpc/method-table.js';
+import { rpcClient, serveRpc } from './rpc/rpc.js';
 import { fileChunkBytesMax, fileChunkSchema } from './schemas/chunks.js';
+import { channelPair } from './testing/channel-pair.js';
+import { sampleSpec } from './testing/samples.js';
 
 const rolesOf = (table: MethodTable) =>
   Object.fromEntries(
@@ -203,63 +207,79 @@ describe("the agent's RPC methods", () => {
 });
 
 describe('unknown fields in a result', () => {
-  const displayed = [
-    'clients.rejected',
-    'disk.budget',
-    'events.read',
-    'files.rewritten',
-    'load.reads',
-    'load.writes',
-    'outages.list',
-    'peer.outages',
-    'work.forecast',
-    'work.space',
-  ];
-  const results = Object.entries({ ...agentMethods, ...enrolmentMethods, ...membershipMethods }).map(
-    ([method, { result }]) => {
-      const isStrict: boolean[] = [];
-      const override = ({
-        jsonSchema: { properties, required, additionalProperties },
-      }: {
-        jsonSchema: z.core.JSONSchema.BaseSchema;
-      }) => {
-        // A record with fixed keys has `required`, but no `properties`.
-        if (properties || required) isStrict.push(additionalProperties === false || !properties);
-      };
-      z.toJSONSchema(result, { io: 'input', unrepresentable: 'any', override });
-      return { method, isStrict };
-    },
-  );
+  const tables: MethodTable = { ...agentMethods, ...enrolmentMethods, ...membershipMethods };
 
-  it.each(displayed)('are ignored at every depth of %s', (name) => {
-    expect(new Set(results.find(({ method }) => method === name)!.isStrict)).toEqual(new Set([false]));
+  function receive(method: string, result: unknown) {
+    const [near, far] = channelPair();
+    far.onFrame(() => far.send(encodeMessage({ kind: 'result', id: 1, result })));
+    const table = { [method]: { ...tables[method]!, params: z.object({}) } };
+    return rpcClient(near, table).call(method, {});
+  }
+
+  it('are dropped at every depth, so they cannot reach JSON output', async () => {
+    const backend = { revision: '5', members: [] };
+    const user = { name: 'root', roles: ['root'] };
+    const received = { backend, auth: { enabled: true, users: [{ ...user, since: 1 }], ttl: 2 }, more: {} };
+    expect(await receive('snapshot.describe', received)).toEqual({
+      backend,
+      auth: { enabled: true, users: [user] },
+    });
+    expect(await receive('membership.get', { kind: 'listed', since: 1 })).toEqual({ kind: 'listed' });
   });
 
-  it('are rejected by the other methods, except for those that earlier releases already read leniently', () => {
-    const lenient = results.filter(
-      ({ method, isStrict }) => isStrict.includes(false) && !displayed.includes(method),
-    );
-    expect(lenient.map(({ method }) => method).sort()).toEqual([
-      'peer.claimTransfer',
-      'peer.deliveries',
-      'peer.latency',
-      'snapshot.check',
-      'snapshot.defects',
-      'snapshot.describe',
-      'snapshot.zeroed',
+  it('do not hide a missing field or an unknown kind', async () => {
+    await expect(receive('membership.get', { kind: 'unlisted', since: 1 })).rejects.toThrow('generation');
+    await expect(receive('membership.get', { kind: 'banned' })).rejects.toThrow('invalid response');
+  });
+
+  it('are rejected in a spec, in the other records that the coordinator stores, and during enrolment', async () => {
+    expect(Object.keys(tables).filter((method) => tables[method]!.isResultStrict)).toEqual([
+      'pki.revocations',
+      'login.get',
+      'spec.get',
+      'enrolment.prove',
+      'enrolment.install',
     ]);
+    expect(await receive('spec.get', { spec: sampleSpec })).toEqual({ spec: sampleSpec });
+    await expect(receive('spec.get', { spec: { ...sampleSpec, readOnly: true } })).rejects.toThrow(
+      'readOnly',
+    );
   });
 
-  it('are dropped, so they cannot reach JSON output', () => {
-    const event = {
-      seq: 1,
-      at: '2026-01-01T00:00:00.000Z',
-      kind: 'done',
-      rule: 'snapshot',
-      message: 'saved',
+  it('can be located, because every union of objects in a result is discriminated', () => {
+    for (const [method, { result }] of Object.entries(tables))
+      z.toJSONSchema(result, {
+        io: 'input',
+        unrepresentable: 'any',
+        override: ({ jsonSchema: { anyOf = [] } }) =>
+          expect(anyOf.filter(({ type }) => type === 'object').length, method).toBeLessThan(2),
+      });
+  });
+});
+
+describe('a result field that was added after 0.6.0', () => {
+  const lineage = { memberIds: ['1408afb048a27fe7'], authRevision: '3' };
+
+  it.each([
+    ['0.6.0', undefined],
+    ['0.6.0+20270102033402.g6b39e0ec', undefined],
+    [undefined, undefined],
+    ['0.7.0', lineage],
+  ])('reaches a caller of version %s as %j', async (coordinatorVersion, expected) => {
+    const [near, far] = channelPair();
+    const now = '2026-01-01T00:00:00.000Z';
+    const handlers = {
+      'agent.hello': async () => ({ cluster: 'c', node: 'n', version: '0.7.0', now, generation: 0 }),
+      'snapshot.describe': async () => ({
+        backend: { revision: '5', members: [], lineage },
+        auth: { enabled: false, users: [] },
+      }),
     };
-    const received = { events: [{ ...event, tookMs: 5 }], newest: 1, oldest: 1 };
-    expect(agentMethods['events.read'].result.parse(received)).toEqual({ events: [event], newest: 1 });
+    serveRpc(far, agentMethods, 'coordinator', handlers as never, undefined);
+    const agent = rpcClient(near, agentMethods);
+    if (coordinatorVersion) await agent.call('agent.hello', { coordinatorVersion });
+    const { backend } = await agent.call('snapshot.describe', { sha256: 'a'.repeat(64) });
+    expect(backend).toEqual({ revision: '5', members: [], lineage: expected });
   });
 });
 

@@ -63,11 +63,13 @@ export const enrolmentMethods = defineMethods({
       proof: sha256Schema,
     }),
     result: z.strictObject({ request: pemSchema, proof: sha256Schema }),
+    isResultStrict: true,
   },
   'enrolment.install': {
     roles: ['coordinator'],
     params: z.strictObject({ certificate: pemSchema }),
     result: z.strictObject({ certificateSha256: sha256Schema }),
+    isResultStrict: true,
   },
 });
 

@@ -247,7 +247,7 @@ export class SimHost {
       host,
       reconciler,
       identity: this.identity,
-      self: { node: this.node, version: 'simulated', startedAt: agent.startedAt },
+      self: { node: this.node, version: '1.0.0+simulated', startedAt: agent.startedAt },
       caller: { name: 'operator', role: 'coordinator' },
       snapshots: {
         restore: (sha256: string, order: RestoreDataDirRequest) => this.#restore(host, sha256, order),

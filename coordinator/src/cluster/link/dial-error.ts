@@ -1,7 +1,7 @@
 /** Converts agent connection errors into user-facing failures. */
 
 import { DialError } from '@etcd-agent/platform';
-import { Fault, LinkError } from '@etcd-agent/protocol';
+import { Fault, LinkError, previousRelease } from '@etcd-agent/protocol';
 import { checkMtuAdvice } from '../../base/advice/advice.js';
 import { suggestedStageCommand } from '../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
@@ -29,6 +29,21 @@ export function isResponseLost(error: unknown): boolean {
 
 /** The host is up, but its agent did not respond in time. Advice must not treat the host as lost. */
 export class SlowAgentFailure extends Failure {}
+
+/** The agent is up, but this coordinator can only upgrade it. Its etcd is unaffected. */
+export class AgentTooOldFailure extends Failure {
+  constructor(
+    nodes: readonly string[],
+    readonly version: string,
+  ) {
+    super({
+      exit: 'refused',
+      what: `etcd-agent ${version} on ${nodes.join(', ')} is too old: this coordinator needs ${previousRelease} or later`,
+      // `apply --converge` cannot upgrade it, because it needs the agents to plan.
+      next: `${coordinator()} install ${nodes.join(' ')} --package FILES   # etcd keeps running`,
+    });
+  }
+}
 
 /** Converts an error to a Failure that includes the node's name and address, the likely cause and the next step. */
 export function toNodeFailure(nodeAddress: NodeAddress, error: unknown): Failure {
@@ -58,8 +73,8 @@ function failureDetails(nodeAddress: NodeAddress, error: unknown): FailureDetail
     };
   }
   if (error instanceof Fault) {
-    // The coordinator validates parameters before sending them, so an agent that rejects one is probably running an
-    // older release.
+    // The coordinator validates parameters before sending them, so an agent that rejects one is probably running the
+    // previous release.
     const older =
       error.kind === 'invalidParams'
         ? {

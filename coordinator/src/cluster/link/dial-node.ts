@@ -10,6 +10,7 @@ import {
   agentMethods,
   closeCodes,
   identityFromUris,
+  isBeforePreviousRelease,
   LinkError,
   linkPaths,
   type MemberSpec,
@@ -25,7 +26,7 @@ import type { LinkCredentials } from '../../store/ca/authority.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { version } from '../../version.js';
 import { withCommandOwner } from './command-owner.js';
-import { SlowCallError } from './dial-error.js';
+import { AgentTooOldFailure, SlowCallError } from './dial-error.js';
 import {
   type AgentConnection,
   isConnectionReset,
@@ -63,7 +64,7 @@ export interface DialNodeOptions {
 type Pin = Pick<MemberSpec['agents'][number], 'certificateSha256' | 'publicKeySha256'>;
 
 /**
- * Connects to a node's agent and calls `agent.hello`.
+ * Connects to a node's agent and calls `agent.hello`. Throws AgentTooOldFailure, so no other code meets such an agent.
  * @param current the certificate issued at the node's latest enrolment (or its hashes), if known. The agent must
  * present this certificate or a renewed one with the same key.
  */
@@ -137,6 +138,7 @@ async function openConnection(
     if (hello.cluster !== cluster || hello.node !== nodeAddress.name) {
       throw new DialError('identity', `it identifies itself as ${hello.node} in cluster ${hello.cluster}`);
     }
+    if (isBeforePreviousRelease(hello.version)) throw new AgentTooOldFailure([hello.node], hello.version);
     return {
       agent: { hello, clock, ...shown },
       generation: hello.generation,

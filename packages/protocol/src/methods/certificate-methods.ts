@@ -167,5 +167,6 @@ export const certificateMethods = defineMethods({
     roles: ['coordinator'],
     params: z.strictObject({}),
     result: z.strictObject({ lists: revocationsSchema.nullable() }),
+    isResultStrict: true,
   },
 });

@@ -72,7 +72,7 @@ export type RecoverableRange = z.infer<typeof recoverableRangeSchema>;
 const sampleSchema = z.strictObject({ atMs: count, revision: count, minIndex: count, maxIndex: count });
 
 /** See `resolveTimeToRevision` in the etcd package. */
-const timeResolutionSchema = z.union([
+const timeResolutionSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('resolved'), sample: sampleSchema }),
   z.strictObject({ kind: z.literal('ambiguous') }),
   z.strictObject({

@@ -52,7 +52,7 @@ export const nodeMethods = defineMethods({
       generation: z.int().min(0),
     }),
   },
-  /** Returns the agent's feature level, which increases whenever a release adds a capability that the coordinator needs. */
+  /** For 0.6.0: returns `agentLevel`. Delete this method. */
   'agent.level': {
     roles: ['coordinator'],
     params: z.strictObject({}),
@@ -106,11 +106,17 @@ export const nodeMethods = defineMethods({
   /** Stores the etcd user and password with which the agent logs in if etcd denies a call. Null removes them. */
   'login.set': { roles: ['coordinator'], params: etcdLoginSchema, result: z.strictObject({}) },
   /** Returns the stored login, so that a coordinator can recover its own copy. */
-  'login.get': { roles: ['coordinator'], params: z.strictObject({}), result: etcdLoginSchema },
+  'login.get': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: etcdLoginSchema,
+    isResultStrict: true,
+  },
   'spec.get': {
     roles: ['coordinator'],
     params: z.strictObject({}),
     result: z.strictObject({ spec: memberSpecSchema.nullable() }),
+    isResultStrict: true,
   },
   /** Saves the node spec and uses it to generate `etcd.conf` and the systemd drop-in. Does not start etcd. Idempotent. */
   'spec.apply': {

@@ -24,7 +24,7 @@ export const restoreSourceMethods = defineMethods({
         revision: uint64Schema,
         members: z.array(z.object({ name: z.string(), peerURLs: strings.readonly() })).readonly(),
         clusterVersion: z.string().optional(),
-        /** See `readLineage` in the etcd package. Agents of 0.6.0 omit it. */
+        /** See `readLineage` in the etcd package. */
         lineage: z
           .object({ memberIds: z.array(hexIdSchema).readonly(), authRevision: uint64Schema })
           .optional(),

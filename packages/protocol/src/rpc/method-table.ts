@@ -7,6 +7,11 @@ interface MethodDefinition {
   readonly roles: readonly CallerRole[];
   readonly params: z.ZodType;
   readonly result: z.ZodType;
+  /**
+   * Makes the caller reject unknown fields in the result, instead of dropping them. For enrolment, and for a record that the
+   * caller stores or sends on, because a dropped field may have restricted something.
+   */
+  readonly isResultStrict?: true;
 }
 export type MethodTable = Readonly<Record<string, MethodDefinition>>;
 

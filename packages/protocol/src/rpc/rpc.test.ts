@@ -130,9 +130,9 @@ describe('a call', () => {
   });
 
   it('with an invalid response fails without quoting the response', async () => {
-    const { caller, far } = link({ handlers: { 'etcd.stop': never } });
-    const call = caller.call('etcd.stop', {});
-    far.send(encodeMessage({ kind: 'result', id: 1, result: { leaked: 'secret value' } }));
+    const { caller, far } = link({ handlers: { 'echo.text': never } });
+    const call = caller.call('echo.text', { text: '' });
+    far.send(encodeMessage({ kind: 'result', id: 1, result: { text: ['secret value'] } }));
     const error = await call.catch((each: unknown) => each as Fault);
     expect(error).toMatchObject({
       kind: 'internal',

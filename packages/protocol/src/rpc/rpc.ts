@@ -3,10 +3,12 @@
  * table, and limit the number of in-flight requests. Every call has a timeout.
  */
 import type { CallerRole } from '../enrolment/identity.js';
+import { isPreviousRelease, omitAddedFields } from '../previous-release.js';
 import { decodeMessage, encodeMessage, type RpcMessage } from './codec.js';
 import { Fault, LinkError } from './faults.js';
 import { closeCodes, rpcLimits } from './limits.js';
 import type { MethodTable, RpcHandlers, RpcParams, RpcResult } from './method-table.js';
+import { parseKnownFields } from './unknown-fields.js';
 
 /** A typed client for the RPC methods defined in `T`. */
 export interface RpcClient<T extends MethodTable> {
@@ -107,7 +109,9 @@ export function rpcClient<T extends MethodTable>(
       if (response.kind === 'failure') {
         throw Fault.fromWire(response.error.code, response.error.message, response.error.data?.hint);
       }
-      const result = definition.result.safeParse(response.result);
+      const result = definition.isResultStrict
+        ? definition.result.safeParse(response.result)
+        : parseKnownFields(definition.result, response.result);
       if (!result.success) {
         const why = `invalid response to ${method}: ${problems(result.error)}`;
         throw new Fault('internal', why, versionHint);
@@ -127,6 +131,8 @@ export function serveRpc<T extends MethodTable, Context>(
   events: RpcServerEvents = {},
 ): void {
   let inFlight = 0;
+  // For 0.6.0: only a coordinator states its version, so every peer is taken for that release. Delete this with `omitAddedFields`.
+  let rejectsUnknownFields = true;
   // Ignore frames that arrive after a close was requested.
   let isClosed = false;
   channel.onClose(() => {
@@ -179,8 +185,12 @@ export function serveRpc<T extends MethodTable, Context>(
       events.onRefused?.(method, 'invalidParams');
       throw new Fault('invalidParams', `invalid parameters for ${method}: ${problems(checked.error)}`);
     }
-    const result = await handlers[method as keyof T](checked.data as never, context);
-    return definition.result.parse(result);
+    if (method === 'agent.hello')
+      rejectsUnknownFields = isPreviousRelease(
+        (checked.data as { coordinatorVersion: string }).coordinatorVersion,
+      );
+    const result = definition.result.parse(await handlers[method as keyof T](checked.data as never, context));
+    return rejectsUnknownFields ? omitAddedFields(method, result) : result;
   }
 
   function asFault(method: string, error: unknown): Fault {
