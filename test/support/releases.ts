@@ -13,6 +13,11 @@ import {
 import { basename, join } from 'node:path';
 import { repoRoot } from './programs.js';
 
+/** The commit of 0.6.0, the only other release that must work with this one. */
+export const previousRelease = '67649a30';
+/** The commit of 0.1.0, the first release with packages. This release can only upgrade it. */
+export const oldestRelease = '27d9949';
+
 const cache = join(repoRoot, '.cache', 'releases');
 const names = ['agent', 'coordinator'] as const;
 
@@ -68,6 +73,8 @@ async function bundle(commit: string, source: string): Promise<void> {
           projects.map((path) => [`@etcd-agent/${basename(path)}`, join(source, path, 'src', 'index.ts')]),
         ),
         '@etcd-agent/offsite/formats': join(source, 'packages', 'offsite', 'src', 'formats', 'index.ts'),
+        '@etcd-agent/platform/exit': join(source, 'packages/platform/src/process/exit.ts'),
+        '@etcd-agent/protocol/durations': join(source, 'packages/protocol/src/text/durations.ts'),
         '@etcd-agent/protocol/shell-quote': join(source, 'packages/protocol/src/text/shell-quote.ts'),
       },
       nodePaths: projects.map((path) => join(repoRoot, path, 'node_modules')),
