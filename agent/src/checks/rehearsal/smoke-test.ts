@@ -1,6 +1,6 @@
 /** Smoke-tests a throwaway etcd instance by sending the kinds of requests that clients and agents depend on. */
 import { type EtcdAdmin, EtcdError, type EtcdVersion, featuresOf, typicalValueBytes } from '@etcd-agent/etcd';
-import { acceptsConnections } from '@etcd-agent/platform';
+import { acceptsConnections, type Clock, observeUntil } from '@etcd-agent/platform';
 import { formatDuration } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { membershipLock } from '../../member/cluster-lock.js';
@@ -32,19 +32,24 @@ export async function runSmokeTest(
   requests: SmokeTestRequests,
   cancelled = new Promise<void>(() => {}),
 ): Promise<string | undefined> {
-  const { clock } = host;
   const endpoint = `https://127.0.0.1:${etcd.clientPort}`;
   const admin = await host.connectEtcd({ endpoint, ...etcd.credentials, deadlineMs: callMsMax });
   const finished = new AbortController();
-  const sleep = (ms: number) => clock.sleep(ms, finished.signal);
+  // The race below enforces the timeout. Its end aborts every sleep, and thereby the polling.
+  const clock: Clock = {
+    now: () => host.clock.now(),
+    monotonicMs: () => host.clock.monotonicMs(),
+    sleep: (ms) => host.clock.sleep(ms, finished.signal),
+  };
   let current = 'start';
 
   async function sendRequests(): Promise<string | undefined> {
     // Poll until the port is open, because gRPC would back off for 100 ms after a refused connection.
-    while (!(await acceptsConnections('127.0.0.1', etcd.clientPort, callMsMax))) await sleep(pollMs);
+    const isOpen = () => acceptsConnections('127.0.0.1', etcd.clientPort, callMsMax);
+    await observeUntil(isOpen, Boolean, { clock, everyMs: pollMs, untilMs: Infinity });
     for (const [action, send] of requests(admin)) {
       current = action;
-      const rejection = await retry(send, sleep);
+      const rejection = await retry(send, clock);
       if (rejection !== undefined) return `cannot ${action}: ${rejection}`;
     }
     return undefined;
@@ -54,7 +59,7 @@ export async function runSmokeTest(
     const outcome = await Promise.race([
       sendRequests(),
       etcd.exited.then((exit) => ({ exit })),
-      sleep(serveMsMax).then(() => `did not ${current} within ${formatDuration(serveMsMax)}`),
+      clock.sleep(serveMsMax).then(() => `did not ${current} within ${formatDuration(serveMsMax)}`),
       cancelled.then(() => 'was stopped because the coordinator disconnected'),
     ]);
     return typeof outcome === 'object' ? `exited: ${outcome.exit}` : outcome;
@@ -91,20 +96,20 @@ export function defaultSmokeTestRequests(
 
 /**
  * Retries a request until it succeeds or etcd has rejected it `rejectionsMax` times. Returns etcd's error message, or
- * undefined on success. Transient errors, such as timeouts, do not count as rejections and are retried until `sleep`
- * throws.
+ * undefined on success. Transient errors, such as timeouts, do not count as rejections.
  */
-async function retry(
-  send: () => Promise<unknown>,
-  sleep: (ms: number) => Promise<void>,
-): Promise<string | undefined> {
-  for (let rejections = 0; ; await sleep(retryMs)) {
+async function retry(send: () => Promise<unknown>, clock: Clock): Promise<string | undefined> {
+  let rejections = 0;
+  const attempt = async () => {
     try {
       await send();
       return undefined;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
-      if (!error.retryable && ++rejections === rejectionsMax) return error.reason;
+      if (!error.retryable) rejections += 1;
+      return error.reason;
     }
-  }
+  };
+  const isFinal = (reason: string | undefined) => reason === undefined || rejections === rejectionsMax;
+  return observeUntil(attempt, isFinal, { clock, everyMs: retryMs, untilMs: Infinity });
 }
