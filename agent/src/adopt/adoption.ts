@@ -26,7 +26,7 @@ import {
   takeoverRollbackBlocker,
 } from './roll-back-takeover.js';
 import { savePath } from './saved-paths.js';
-import { beginTakeover, blockLauncher, maskReplacedUnits, switchToManagedEtcd } from './switch-over.js';
+import { beginTakeover, blockLauncher, maskOldFormatUnits, switchToManagedEtcd } from './switch-over.js';
 import { type AdoptionSystem, linuxAdoptionSystem } from './system.js';
 import { waitUntilServing } from './wait-until-serving.js';
 
@@ -48,7 +48,7 @@ export class Adoption {
     const { host } = this;
     const journal = await readTakeoverJournal(host);
     if (journal?.stage !== 'switching' && journal?.stage !== 'undoing')
-      return maskReplacedUnits(host, this.system).catch((error: unknown) =>
+      return maskOldFormatUnits(host, this.system).catch((error: unknown) =>
         host.log.warn({ err: error }, 'cannot mask the previous etcd unit'),
       );
     try {

@@ -50,12 +50,15 @@ export async function rollBackTakeover(
   for (const link of units === undefined ? [] : await unitLinks(files, units, managedUnitName))
     if (!saved.some(({ path, kind }) => path === link && kind === 'link')) await files.remove(link);
   for (const each of saved.toReversed()) await restorePath(host, each);
-  // The journal of an older agent does not list the script.
-  if (units !== undefined && !(await files.exists(managedDropInPath(units))))
-    await files.remove(managedScriptPath(units));
+  if (units !== undefined) await removeOldFormatScript(files, units);
   await system.reload();
   if (launcher.kind === 'unit') await system.unit(launcher.name).start();
   await removeTakeoverJournal(host);
+}
+
+/** A journal of formats 6 to 10 does not list the script, which an upgraded agent has added to the drop-in. */
+async function removeOldFormatScript(files: AgentHost['files'], units: string): Promise<void> {
+  if (!(await files.exists(managedDropInPath(units)))) await files.remove(managedScriptPath(units));
 }
 
 /** A unit that is bound to etcd.service could not start again under a static pod or another unit. */

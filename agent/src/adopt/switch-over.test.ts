@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync, readlinkSync, renameSync, rmSync
 import { expect, test } from 'vitest';
 import { readTakeoverJournal, saveTakeoverJournal } from './journal.js';
 import { rollBackTakeover } from './roll-back-takeover.js';
-import { beginTakeover, maskReplacedUnits, switchToManagedEtcd } from './switch-over.js';
+import { beginTakeover, maskOldFormatUnits, switchToManagedEtcd } from './switch-over.js';
 import { etcdUser, type FakeHost } from './testing/fake-host.js';
 import { emptyJournal, fakeHost, layouts, take, units } from './testing/layouts.js';
 
@@ -91,13 +91,13 @@ test('a missing mask is added only after a completed takeover, and a rollback re
   const { host, system } = fake.agent();
   const masks = fake.path(`${units}.control`);
   const journal = await beginTakeover(host, system, previousOf(fake), fake.spec());
-  await maskReplacedUnits(host, system);
+  await maskOldFormatUnits(host, system);
   expect(existsSync(masks)).toBe(false);
   const saved = journal.saved.filter(({ path }) => !path.startsWith(masks));
   for (const stage of ['finished', 'taken'] as const) {
     rmSync(masks, { recursive: true, force: true });
     await saveTakeoverJournal(host, { ...journal, saved, stage });
-    await maskReplacedUnits(host, system);
+    await maskOldFormatUnits(host, system);
     expect(readdirSync(masks)).toEqual(['etcd3.service']);
   }
   await rollBackTakeover(host, system, (await readTakeoverJournal(host))!);
@@ -142,7 +142,7 @@ test.each(['is missing', 'belongs to another unit', 'already lists the mask'])(
     if (situation === 'already lists the mask')
       await beginTakeover(host, system, previousOf(fake), fake.spec());
     const before = await readTakeoverJournal(host);
-    await maskReplacedUnits(host, system);
+    await maskOldFormatUnits(host, system);
     expect(readdirSync(fake.path(`${units}.control`))).toEqual(['etcd3.service']);
     expect(await readTakeoverJournal(host)).toEqual(before);
   },

@@ -152,8 +152,8 @@ export async function blockLauncher(
   await system.reload();
 }
 
-/** Masks the previous units that an older agent blocked only with a condition. */
-export async function maskReplacedUnits(host: AgentHost, system: AdoptionSystem): Promise<void> {
+/** Masks the previous units that a takeover of formats 6 to 10 blocked only with a condition. */
+export async function maskOldFormatUnits(host: AgentHost, system: AdoptionSystem): Promise<void> {
   const units = system.unitDirectory;
   if (units === undefined) return;
   for (const launcher of await replacedLaunchers(host)) {

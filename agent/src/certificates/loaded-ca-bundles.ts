@@ -52,16 +52,15 @@ export async function loadedCaBundles(host: Host): Promise<LoadedCaBundles | und
   const saved = savedFile(host);
   const previous = (await host.files.exists(saved.path))
     ? await saved.read()
-    : olderIn(
-        await readOptionalText(host.files, join(host.paths.certificatesDir, 'running-authorities.pem')),
-      );
+    : await readOldFormatBundles(host);
   return previous !== undefined && digestOf(previous) === running
     ? { ...previous, isPrevious: true }
     : undefined;
 }
 
-/** Parses the format written by older agents: one etcd CA followed by one peer CA. */
-function olderIn(text = ''): TrustedCaBundles | undefined {
+/** Before format 2, the copy was one PEM file with the etcd CA followed by the peer CA. */
+async function readOldFormatBundles({ files, paths }: Host): Promise<TrustedCaBundles | undefined> {
+  const text = (await readOptionalText(files, join(paths.certificatesDir, 'running-authorities.pem'))) ?? '';
   const [etcd, peer] = text.split(/(?=-----BEGIN )/);
   return etcd === undefined || peer === undefined ? undefined : { etcd, peer };
 }

@@ -115,9 +115,9 @@ export class Scrubber {
       await this.save({ startedAt, after: path });
       savedMs = clock.monotonicMs();
     }
-    // An earlier release may have taken the newest snapshot without checking its database.
-    const newest = stored.findLast(({ verified }) => verified !== null);
-    if (newest !== undefined) await store.check(newest, this.host.database);
+    // Before format 12, a snapshot counted as verified without a check of its database.
+    const maybeOldFormat = stored.findLast(({ verified }) => verified !== null);
+    if (maybeOldFormat !== undefined) await store.check(maybeOldFormat, this.host.database);
     await this.save({ startedAt, after: null });
   }
 

@@ -97,7 +97,7 @@ async function buildStagedData(
   stagedDir: string,
 ): Promise<void> {
   const { files } = host;
-  const { id, snapshot, nodes } = spec.hold;
+  const { snapshot, nodes } = spec.hold;
   const members = spec.initialCluster.filter(({ name }) => nodes.includes(name));
   const clusterId = clusterIdOf(members.map(({ memberId }) => memberId as MemberId));
   if (clusterId !== spec.cluster.clusterId || !nodes.includes(spec.node))
@@ -107,11 +107,7 @@ async function buildStagedData(
     );
   const owner = await etcdFileOwner(host);
   await prepareDataDir(files, spec.etcd.dataDir, owner);
-  // Older agents quarantine the whole data directory, including the staged data.
-  const { sibling } = quarantinePaths(spec.etcd.dataDir, id);
-  const moved = stagingPath(sibling, id);
-  if ((await files.exists(moved)) && !(await files.exists(stagedDir))) await files.move(moved, stagedDir);
-  await discardStagedData(host, sibling, id);
+  await reclaimOldFormatStagedData(host, spec, stagedDir);
   if (!(await files.exists(stagedDir)))
     await snapshots.restore(snapshot.sha256, {
       dataDir: stagedDir,
@@ -122,6 +118,19 @@ async function buildStagedData(
       owner,
       bumpRevision: snapshot.bumpRevision,
     });
+}
+
+/** Agents of formats 10 to 12 quarantined the whole data directory, including the staged data. */
+async function reclaimOldFormatStagedData(
+  host: AgentHost,
+  { etcd, hold }: OperationSpec<'restore'>,
+  stagedDir: string,
+): Promise<void> {
+  const { files } = host;
+  const { sibling } = quarantinePaths(etcd.dataDir, hold.id);
+  const moved = stagingPath(sibling, hold.id);
+  if ((await files.exists(moved)) && !(await files.exists(stagedDir))) await files.move(moved, stagedDir);
+  await discardStagedData(host, sibling, hold.id);
 }
 
 /** Moves the staged WAL to the configured location, and checks that it belongs to this member. */

@@ -53,9 +53,9 @@ export class SnapshotHistory {
     this.currentId ??= id;
     if (this.history?.id !== id) {
       const { takenAt, incarnationId = spec.cluster.bootstrapId } = await known();
-      // Earlier releases did not write the file, but recorded the incarnation for the upload.
-      const isSame = this.history === undefined && incarnationId === spec.cluster.bootstrapId;
-      this.history = { id, discarded: isSame ? [] : [...takenAt] };
+      // Before format 9, there was no file, but the upload recorded the incarnation. This also covers a lost file.
+      const isOldFormatHistory = this.history === undefined && incarnationId === spec.cluster.bootstrapId;
+      this.history = { id, discarded: isOldFormatHistory ? [] : [...takenAt] };
     }
     if (this.savedId === id || (spec.snapshots ?? this.savedId) === undefined) return;
     try {

@@ -40,19 +40,25 @@ export async function etcdUnit(host: AgentHost, spec: MemberSpec): Promise<EtcdU
  * A failure is logged but not fatal, because the agent writes the unit again before it starts etcd.
  */
 export async function refreshUnit(host: AgentHost): Promise<void> {
-  const { services, store, files, paths, log } = host;
+  const { services, store, log } = host;
   const spec = await store.spec();
   if (spec === undefined) return;
   try {
     const unit = await etcdUnit(host, spec);
     const { changed } = await services.install(unit);
     if (changed) log.info('updated the etcd unit without restarting etcd');
-    // Older agents did not record which settings etcd was started with. If the record is missing, create it from the
-    // current settings. This is safe because older agents restarted etcd after every change.
-    const state = await services.observe();
-    if (state.kind === 'active' && state.startedAt !== undefined && !(await files.exists(paths.startedWith)))
-      await recordStartupConfig(files, unit, state.startedAt);
+    await recordOldFormatStartup(host, unit);
   } catch (error) {
     log.warn({ err: error }, 'cannot write the etcd unit');
   }
+}
+
+/**
+ * Format 1 has no record of the settings that etcd was started with. The current settings can stand in, because its agents
+ * restarted etcd after every change.
+ */
+async function recordOldFormatStartup({ services, files, paths }: AgentHost, unit: EtcdUnit): Promise<void> {
+  const state = await services.observe();
+  if (state.kind === 'active' && state.startedAt !== undefined && !(await files.exists(paths.startedWith)))
+    await recordStartupConfig(files, unit, state.startedAt);
 }

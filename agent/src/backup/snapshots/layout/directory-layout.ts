@@ -11,7 +11,7 @@ export interface DirectoryLayout {
   readonly homeDir: string;
   /** Creates the snapshot directory and `workDir`. */
   prepare(): Promise<void>;
-  /** Takes over the files that this node wrote to other paths under an earlier release or installation. */
+  /** Takes over the files that this node wrote to other paths before format 13, or in an earlier installation. */
   inherit(): Promise<void>;
   ownershipOf(name: string, readMetadata: () => Promise<StoredSnapshot | undefined>): Promise<Ownership>;
   /** Reserves and returns a name for a new snapshot. */
@@ -19,7 +19,7 @@ export interface DirectoryLayout {
   release(name: string): Promise<void>;
   /** The log archives that this node may only read. */
   otherLogDirs(): Promise<string[]>;
-  /** The logs and working files that an earlier release of any agent may have left. They are never deleted. */
+  /** The logs and working files that any agent may have left before format 13. They are never deleted. */
   leftovers(): Promise<string[]>;
 }
 
@@ -43,7 +43,7 @@ export class PrivateLayout implements DirectoryLayout {
   /** A partial upload then resumes or expires. */
   async inherit(): Promise<void> {
     const { files, homeDir, workDir } = this;
-    for (const path of await listEarlierParts(files, homeDir)) {
+    for (const path of await listOldFormatParts(files, homeDir)) {
       await this.prepare();
       await files.makeDirectory(join(workDir, 'incoming'), { mode: 0o700 });
       await files.move(join(homeDir, path), join(workDir, path)).catch(ignoreErrors(FileError));
@@ -67,7 +67,7 @@ export class PrivateLayout implements DirectoryLayout {
   }
 
   leftovers(): Promise<string[]> {
-    return listEarlierWork(this.files, this.homeDir);
+    return listOldFormatWork(this.files, this.homeDir);
   }
 }
 
@@ -76,8 +76,9 @@ export function namesOtherCluster(name: string, cluster: string): boolean {
   return ![name, cluster].includes(clusterFromSnapshotName(name));
 }
 
-export async function listEarlierWork(files: Files, directory: string): Promise<string[]> {
-  const paths = await listEarlierParts(files, directory);
+/** Before format 13, `incoming/` and `trial/` were directly in the snapshot directory. */
+export async function listOldFormatWork(files: Files, directory: string): Promise<string[]> {
+  const paths = await listOldFormatParts(files, directory);
   for (const name of await listIfReadable(files, join(directory, 'trial')))
     if (['data', 'data.part', 'copy.db'].includes(name)) paths.push(join('trial', name));
   return paths.map((path) => join(directory, path));
@@ -91,7 +92,7 @@ export async function listIfReadable(files: Files, path: string): Promise<readon
   });
 }
 
-async function listEarlierParts(files: Files, directory: string): Promise<string[]> {
+async function listOldFormatParts(files: Files, directory: string): Promise<string[]> {
   return (await listIfReadable(files, join(directory, 'incoming')))
     .filter((name) => /^(own|aside|database|[0-9a-f]{64}|objects-.{36}\.snapshot\.db)\.part$/.test(name))
     .map((name) => join('incoming', name));

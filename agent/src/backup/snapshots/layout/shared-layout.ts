@@ -4,7 +4,7 @@
  *     NAME.owner.json         the node and history that wrote a snapshot
  *     .etcd-agent-NODE-ID/    that node's log archive and working files
  *
- * The owner is not in the metadata, because earlier releases ignore a snapshot with an unknown field there.
+ * The owner is not in the metadata, because an agent ignores a snapshot with an unknown field there.
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
@@ -22,8 +22,8 @@ import {
 } from '../plan/backup-owner.js';
 import {
   type DirectoryLayout,
-  listEarlierWork,
   listIfReadable,
+  listOldFormatWork,
   namesOtherCluster,
 } from './directory-layout.js';
 
@@ -35,8 +35,8 @@ export class SharedLayout implements DirectoryLayout {
   readonly homeDir: string;
   /** Stays the same during a restore. */
   private readonly id: string;
-  private readonly earlierLogDir: string;
-  /** The results of `isOfCluster`, by SHA-256. */
+  private readonly oldFormatLogDir: string;
+  /** The results of `isOldFormatOfCluster`, by SHA-256. */
   private readonly examined = new Map<string, boolean>();
 
   constructor(
@@ -48,7 +48,7 @@ export class SharedLayout implements DirectoryLayout {
     this.id = createHash('sha256').update(`${owner.node} ${owner.served[0]}`).digest('hex').slice(0, 12);
     this.homeDir = join(directory, `.etcd-agent-${owner.node}-${this.id}`);
     this.workDir = this.homeDir;
-    this.earlierLogDir = join(directory, 'log');
+    this.oldFormatLogDir = join(directory, 'log');
   }
 
   async prepare(): Promise<void> {
@@ -56,12 +56,12 @@ export class SharedLayout implements DirectoryLayout {
     await this.inherit();
   }
 
-  /** Earlier releases kept one log for all nodes. The first node to rename it continues it. */
+  /** Formats 10 to 12 kept one log for all nodes. The first node to rename it continues it. */
   async inherit(): Promise<void> {
     const { files, owner } = this;
     const logDir = join(this.homeDir, 'log');
     for (const source of await this.otherLogDirs(owner.node)) {
-      const histories = source === this.earlierLogDir ? owner.histories : owner.served;
+      const histories = source === this.oldFormatLogDir ? owner.histories : owner.served;
       for (const history of await listIfReadable(files, source)) {
         if (!histories.includes(history) || (await files.exists(join(logDir, history)))) continue;
         await this.createHome();
@@ -84,9 +84,9 @@ export class SharedLayout implements DirectoryLayout {
       if (snapshot === undefined) return { kind: 'foreign' };
       // An adoption can rename the cluster. A foreign snapshot would lose its archived log.
       if (namesOtherCluster(name, this.spec.cluster.name))
-        return { kind: (await this.isOfCluster(snapshot)) ? 'uncertain' : 'foreign' };
+        return { kind: (await this.isOldFormatOfCluster(snapshot)) ? 'uncertain' : 'foreign' };
       const isAuthorDamaged = await this.files.exists(file.path);
-      return { kind: !isAuthorDamaged && (await this.isOfCluster(snapshot)) ? 'own' : 'uncertain' };
+      return { kind: !isAuthorDamaged && (await this.isOldFormatOfCluster(snapshot)) ? 'own' : 'uncertain' };
     } catch (error) {
       if (error instanceof FileError && ['EACCES', 'EISDIR'].includes(error.code)) return { kind: 'foreign' };
       throw error;
@@ -117,7 +117,7 @@ export class SharedLayout implements DirectoryLayout {
 
   /** @param node omits the archives of all other nodes */
   async otherLogDirs(node?: string): Promise<string[]> {
-    const logDirs = [this.earlierLogDir];
+    const logDirs = [this.oldFormatLogDir];
     for (const name of await listIfReadable(this.files, this.directory)) {
       const home = join(this.directory, name);
       const match = homePattern.exec(name);
@@ -128,10 +128,10 @@ export class SharedLayout implements DirectoryLayout {
   }
 
   async leftovers(): Promise<string[]> {
-    const logs = (await listIfReadable(this.files, this.earlierLogDir))
+    const logs = (await listIfReadable(this.files, this.oldFormatLogDir))
       .filter((name) => /^[0-9a-f-]{36}-[0-9a-f]{16}$/.test(name))
-      .map((name) => join(this.earlierLogDir, name));
-    return [...logs, ...(await listEarlierWork(this.files, this.directory))];
+      .map((name) => join(this.oldFormatLogDir, name));
+    return [...logs, ...(await listOldFormatWork(this.files, this.directory))];
   }
 
   private async createHome(): Promise<void> {
@@ -161,8 +161,8 @@ export class SharedLayout implements DirectoryLayout {
     return probe.kind === 'file' && probe.uid === home.uid;
   }
 
-  /** Examines a snapshot of an earlier release, which recorded no owner. */
-  private async isOfCluster({ name, sha256 }: StoredSnapshot): Promise<boolean> {
+  /** Examines a snapshot from before format 13, which recorded no owner. */
+  private async isOldFormatOfCluster({ name, sha256 }: StoredSnapshot): Promise<boolean> {
     const known = this.examined.get(sha256);
     if (known !== undefined) return known;
     const backend = await readBackend((offset, length) =>
@@ -174,7 +174,7 @@ export class SharedLayout implements DirectoryLayout {
   }
 
   private async isLogBase(sha256: string): Promise<boolean> {
-    for (const logDir of [this.earlierLogDir, join(this.homeDir, 'log')])
+    for (const logDir of [this.oldFormatLogDir, join(this.homeDir, 'log')])
       for (const history of this.owner.histories) {
         const markers = await listIfReadable(this.files, join(logDir, history, 'bases'));
         if (markers.some((marker) => marker.endsWith(sha256))) return true;

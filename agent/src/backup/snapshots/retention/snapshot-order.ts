@@ -84,7 +84,7 @@ export function expiredDefectiveSnapshots(
 
 /**
  * Returns the dates of the snapshots that are ahead of one that was just taken. They belong to another cluster, or precede
- * a restore that an earlier release did not record, and would otherwise count as the newest for good.
+ * a restore that this agent has no record of, and would otherwise count as the newest for good.
  */
 export function snapshotsAheadOf(scheduled: readonly StoredSnapshot[], taken: StoredSnapshot): string[] {
   return scheduled
