@@ -64,7 +64,7 @@ export interface IssuedCertificates {
   readonly etcd: string;
   readonly peerCa: string;
   readonly peer: string;
-  /** The agent's etcd client certificate. Older coordinators omit this field. */
+  /** The agent's etcd client certificate. A node may lack one; see `clientCredentials`. */
   readonly client?: string | undefined;
 }
 

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { linuxFiles } from '@etcd-agent/platform';
-import type { Drain } from '@etcd-agent/protocol';
+import { type Drain, Fault, LinkError } from '@etcd-agent/protocol';
 import { expect, onTestFinished, test } from 'vitest';
 import { observed, peer, unreachablePeer } from '../heal/plan/testdata/observed-states.js';
 import { DrainRecord } from '../host/state/drain-record.js';
@@ -66,6 +66,25 @@ test('a response that a claim has overtaken does not end the new drain', async (
   const { record, world, poll } = setUp();
   world.duringQuery = () => void record.reserve(ofEtcd1);
   expect(await poll({ etcd1: null })).toBe('etcd1');
+});
+
+test.each([
+  ['that timed out is repeated at the next poll', new LinkError('timeout', 'no response'), 2],
+  [
+    "that the peer refused is not repeated, which would flood the peer's log",
+    new Fault('unknownMethod', ''),
+    1,
+  ],
+])('a query %s', async (_, error, expected) => {
+  const { world, poll } = setUp();
+  let queries = 0;
+  world.duringQuery = () => {
+    queries += 1;
+    throw error;
+  };
+  await poll({ etcd1: null });
+  await poll({ etcd1: null });
+  expect(queries).toBe(expected);
 });
 
 test('a step of the wall clock neither ends a drain nor prolongs it across a reboot', async () => {

@@ -1,5 +1,5 @@
 /** Corrects this agent's copy of another node's drain, in case it has missed the claim or the end. */
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { Fault } from '@etcd-agent/protocol';
 import type { HealAssessment } from '../heal/assessment.js';
 import { observeTimeoutMs } from '../heal/observe/cluster/etcd-clients.js';
 import type { AgentHost, AgentSpecEntry } from '../host/agent-host.js';
@@ -39,14 +39,17 @@ export class DrainCopies {
     for (const peer of due) {
       const { version } = this.record;
       this.queriedMs.set(peer.name, nowMs);
-      const request = this.host.peers.call(peer, identity, 'peer.drain', {}, observeTimeoutMs);
-      const response = await ignoreUnknownMethod(request).catch(() => 'failed' as const);
+      const response = await this.host.peers
+        .call(peer, identity, 'peer.drain', {}, observeTimeoutMs)
+        .catch((error: unknown) => (error instanceof Fault ? 'refused' : 'failed'));
+      // The peer logs each request that it refuses, so such a request is not repeated at every poll.
+      if (response === 'refused') continue;
       if (response === 'failed' || version !== this.record.version) {
         this.queriedMs.delete(peer.name);
         continue;
       }
       const copy = this.record.current();
-      const reported = response?.drain ?? undefined;
+      const reported = response.drain ?? undefined;
       // A node is the authority on its own drain. Another agent's copy counts only while that node is unreachable.
       const isCredible =
         reported?.node === peer.name || (reported?.node !== spec.node && !isUp(reported?.node ?? ''));

@@ -177,27 +177,21 @@ export class Drains {
   ): Promise<DrainBlocked | undefined> {
     const { identity, observed } = assessment;
     const granted: string[] = [];
-    const failures = new Map<string, DrainBlocked>();
     let refusal: string | undefined;
     const isUp = (name: string): boolean =>
       observed.peers.some(({ node, kind }) => node === name && kind === 'up');
     const request = async (peer: AgentSpecEntry): Promise<void> => {
-      try {
-        const response = await this.host.peers.call(
-          peer,
-          identity,
-          'peer.claimDrain',
-          { forMs },
-          observeTimeoutMs,
-        );
-        if (response.refusal === null) granted.push(peer.name);
-        else refusal = response.refusal;
-      } catch (error) {
-        if (error instanceof Fault && error.kind === 'unknownMethod')
-          failures.set(peer.name, tooOld(peer.name));
-      }
+      const response = await this.host.peers.call(
+        peer,
+        identity,
+        'peer.claimDrain',
+        { forMs },
+        observeTimeoutMs,
+      );
+      if (response.refusal === null) granted.push(peer.name);
+      else refusal = response.refusal;
     };
-    await Promise.all(
+    await Promise.allSettled(
       otherAgents(assessment.spec)
         .filter(({ name }) => isUp(name))
         .map(request),
@@ -205,10 +199,7 @@ export class Drains {
     if (refusal !== undefined) return blocked(refusal, 'coordinator status');
     const [missing, ...more] = voters.filter((node) => !granted.includes(node));
     if (missing !== undefined && voters.length - 1 - more.length < claimsNeeded)
-      return (
-        failures.get(missing) ??
-        blocked(`the agent on ${missing} does not respond`, `etcd-agent status   # on ${missing}`)
-      );
+      return blocked(`the agent on ${missing} does not respond`, `etcd-agent status   # on ${missing}`);
     const stale = this.healer.staleReason(assessment);
     return stale === undefined ? undefined : blocked(stale);
   }
@@ -243,11 +234,4 @@ export class Drains {
 
 function otherAgents(spec: MemberSpec): AgentSpecEntry[] {
   return spec.agents.filter(({ name }) => name !== spec.node && !spec.unwanted.includes(name));
-}
-
-function tooOld(node: string): DrainBlocked {
-  return blocked(
-    `the agent on ${node} is too old to respect a drain`,
-    `coordinator install --package FILE ${node}`,
-  );
 }

@@ -38,7 +38,7 @@ beforeEach(async () => {
   await recordFileSystems(host, node.spec.etcd);
   host.connectEtcd = node.etcd.connect;
   host.connectMaintenance = node.etcd.connect;
-  host.peers.latency = async () => undefined;
+  host.peers.latency = () => Promise.reject(new Error('no response'));
   host.peers.independence = async () => null;
   host.peers.view = async ({ name }) => {
     const facts = peer(0);

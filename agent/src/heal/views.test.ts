@@ -44,7 +44,7 @@ it('the age of a failure counts from its first observation, not from the start o
   expect(report('serves', 'stopped')).toEqual(['down', 'down', 5_000]);
 });
 
-it('a hung etcd is unresponsive, but peers still receive a value that older agents accept', () => {
+it('a hung etcd is unresponsive, but peers count it as a process that may still vote', () => {
   expect(report('serves', 'silent')).toEqual(['unresponsive', 'starting', 5_000]);
   expect(nextLocalMemberState(undefined, assessment('silent', 9_000, false), 0).etcd).toBe('starting');
 });

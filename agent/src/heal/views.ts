@@ -10,7 +10,7 @@ import type { HealAssessment } from './assessment.js';
 import { etcdState, type ObservationHistory } from './observe/cluster/observation-history.js';
 import { recentCrashMs } from './observe/local/service-history.js';
 import type { MaintenanceState } from './observe/maintenance-state.js';
-import { isQueuedForDefrag, maintenanceScope } from './plan/maintenance/maintenance-scope.js';
+import { isQueuedForDefrag } from './plan/maintenance/maintenance-scope.js';
 import type { ObservedState } from './plan/observed-state.js';
 import { waitsAndReports } from './plan/plan-heal.js';
 import { hiddenFilesText } from './plan/repair/hidden-files-rule.js';
@@ -77,7 +77,7 @@ export function peerView(node: string, healer: Healer): PeerView {
     clusterId: spec.cluster.clusterId,
     unwanted: [...spec.unwanted],
     memberId: observed.localNode.memberId,
-    // Older agents reject other values, and their guards treat `starting` as a process that may still vote.
+    // The peers' guards treat `starting` as a process that may still vote.
     etcd: etcd === 'unresponsive' ? 'starting' : etcd,
     // Peers compare hashes after a healthy member has restarted, so they need its uptime.
     etcdForMs: etcd === 'healthy' ? Math.round(observed.service.upMs) : ownStateAgeMs(healer),
@@ -91,24 +91,11 @@ export function peerView(node: string, healer: Healer): PeerView {
   };
 }
 
-/**
- * An agent that has missed the current spec may be too old to accept the field, so only a defragmentation is published
- * in that case. During a NOSPACE alarm, maintenance continues without unreachable agents, so they are not considered.
- */
-function maintenanceView(
-  { spec, observed, plan }: HealAssessment,
-  healer: Healer,
-): Pick<PeerView, 'maintenance'> {
+/** Without a maintenance policy, only an operator's defragmentation concerns the peers. */
+function maintenanceView({ spec, plan }: HealAssessment, healer: Healer): Pick<PeerView, 'maintenance'> {
   const maintenance = healer.maintenance.published() ?? (isQueuedForDefrag(plan) ? 'queued' : undefined);
   if (maintenance === 'defragmenting') return { maintenance };
-  if (maintenance === undefined || spec.maintenance === undefined) return {};
-  const isAlarmed = maintenanceScope(observed)?.isAlarmed === true;
-  const isUnderstood = observed.peers.every(
-    (peer) =>
-      spec.unwanted.includes(peer.node) ||
-      (peer.kind === 'up' ? peer.view.generation === spec.generation : isAlarmed),
-  );
-  return isUnderstood ? { maintenance } : {};
+  return maintenance === undefined || spec.maintenance === undefined ? {} : { maintenance };
 }
 
 function ownStateAgeMs({ ownState: state, nowMs }: Healer): number {

@@ -87,15 +87,11 @@ interface PeerMonitoring {
 export interface PeerLinks {
   /** Fetches the peer's view of the cluster. Rejects if the peer does not respond within `deadlineMs`. */
   view(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<PeerView>;
-  /** Fetches what the metrics need from the peer. Returns undefined if the peer is too old to provide it. */
-  monitoring(
-    peer: AgentSpecEntry,
-    self: StoredIdentity,
-    deadlineMs: number,
-  ): Promise<PeerMonitoring | undefined>;
-  /** Fetches the latency of the peer's member. Returns undefined if the peer is too old to provide it. */
-  latency(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<MemberLatency | undefined>;
-  /** See `peer.independence`. Returns null if the peer is too old to know. */
+  /** Fetches what the metrics need from the peer. */
+  monitoring(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<PeerMonitoring>;
+  /** Fetches the latency of the peer's member. */
+  latency(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<MemberLatency>;
+  /** See `peer.independence`. */
   independence(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<string | null>;
   /** See `peer.claimTransfer`. */
   claimTransfer(
@@ -104,20 +100,20 @@ export interface PeerLinks {
     term: string,
     deadlineMs: number,
   ): Promise<LeaderTransferClaim>;
-  /** Fetches the peer's recent webhook deliveries. Rejects if the peer is too old to provide them. */
+  /** Fetches the peer's recent webhook deliveries. */
   deliveries(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<PeerDeliveries>;
-  /** See `peer.witness`. Rejects if the peer is too old to provide it. */
+  /** See `peer.witness`. */
   lastQuorum(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<LastQuorum | null>;
-  /** See `peer.logEntry`. Rejects if the peer is too old to provide it. */
+  /** See `peer.logEntry`. */
   logEntry(
     peer: AgentSpecEntry,
     self: StoredIdentity,
     index: number,
     deadlineMs: number,
   ): Promise<string | null>;
-  /** Fetches the state of the peer's log archive. Rejects if the peer is too old to provide it. */
+  /** Fetches the state of the peer's log archive. */
   archive(peer: AgentSpecEntry, self: StoredIdentity, deadlineMs: number): Promise<ArchiveStatus | null>;
-  /** Calls a method whose result needs no conversion. Rejects with the peer's Fault, also if it is too old. */
+  /** Calls a method whose result needs no conversion. Rejects with the peer's Fault. */
   call<M extends 'peer.drain' | 'peer.claimDrain' | 'peer.endDrain' | 'peer.outages'>(
     peer: AgentSpecEntry,
     self: StoredIdentity,

@@ -62,7 +62,6 @@ export async function runInWorker<Result>(
       isComplete: (stdout) => parse(stdout) !== undefined,
     },
   );
-  // After a package downgrade, the worker may be of a release that prints no newline.
   return (parse(exit.stdout) ?? { result: onNoResult(exit) }).result;
 }
 

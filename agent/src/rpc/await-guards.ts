@@ -5,7 +5,7 @@ import type { GuardResult } from '../heal/plan/step.js';
 
 /**
  * Covers the default `healing.watch` period (5 s) and the reconnection to a member that has just restarted. Together
- * with one more observation, it must stay below the request timeout of older coordinators (20 s).
+ * with one more observation, it must stay below the coordinator's request timeout.
  */
 const waitMsMax = 8_000;
 const retryMs = 500;

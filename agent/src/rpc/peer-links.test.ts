@@ -6,7 +6,7 @@ import { newLeaf, otherCa, testCa, testIdentity } from '../certificates/testing/
 import { openPeerLinks } from './peer-links.js';
 
 /** Starts a server with the given identity, which the links expect to be etcd1. */
-async function serve(identity: string, authority: typeof testCa, handlers: object, methods = agentMethods) {
+async function serve(identity: string, authority: typeof testCa, handlers: object) {
   const leaf = await newLeaf({ authority, uris: [`etcd-agent://${identity}`] });
   const server = await listenLink({
     host: '127.0.0.1',
@@ -16,7 +16,7 @@ async function serve(identity: string, authority: typeof testCa, handlers: objec
     admit: () => ({
       kind: 'admit',
       subprotocol: subprotocols.link,
-      serve: (channel) => serveRpc(channel, methods, 'peer', handlers as never, undefined),
+      serve: (channel) => serveRpc(channel, agentMethods, 'peer', handlers as never, undefined),
     }),
   });
   const links = openPeerLinks();
@@ -57,11 +57,10 @@ test('an open connection is not reused after the peer has been enrolled again', 
   await expect(query('d'.repeat(64))).rejects.toThrow('outdated certificate');
 });
 
-test('a peer of level 14 is asked for its last quorum, and its shutdown is reported', async () => {
+test('a peer is asked for its last quorum, and its shutdown is reported', async () => {
   const quorum = { ageMs: 1, serving: [], absent: ['etcd0'] };
-  const { 'peer.witness': _, ...methods } = agentMethods;
-  const handlers = { 'peer.lastQuorum': async () => ({ quorum }) };
-  const { links, server, peer } = await serve('c/agent/etcd1', testCa, handlers, methods as never);
+  const handlers = { 'peer.witness': async () => ({ quorum }) };
+  const { links, server, peer } = await serve('c/agent/etcd1', testCa, handlers);
   expect(await links.lastQuorum(peer, testIdentity, 60_000)).toEqual(quorum);
   const disconnected = new Promise((resolve) => links.onDisconnect(resolve));
   await server.close();

@@ -9,7 +9,6 @@ import {
   agentMethods,
   closeCodes,
   identityFromUris,
-  ignoreUnknownMethod,
   linkPaths,
   type MembershipReport,
   membershipMethods,
@@ -92,15 +91,14 @@ export function openPeerLinks(): PeerLinks {
     async monitoring(peer, self, deadlineMs) {
       const { caller } = await linkTo(peer, self, deadlineMs);
       const sentMs = Date.now();
-      const response = await ignoreUnknownMethod(caller.call('peer.monitoring', {}, deadlineMs));
-      if (response === undefined) return undefined;
+      const response = await caller.call('peer.monitoring', {}, deadlineMs);
       const roundTripMs = Date.now() - sentMs;
       const offsetMs = Date.parse(response.now) - (sentMs + roundTripMs / 2);
       return { revoked: response.revoked, roundTripMs, offsetMs };
     },
     async latency(peer, self, deadlineMs) {
       const { caller } = await linkTo(peer, self, deadlineMs);
-      return ignoreUnknownMethod(caller.call('peer.latency', {}, deadlineMs));
+      return caller.call('peer.latency', {}, deadlineMs);
     },
     async deliveries(peer, self, deadlineMs) {
       const { caller } = await linkTo(peer, self, Math.min(deadlineMs, sharedDialMsMax));
@@ -112,8 +110,7 @@ export function openPeerLinks(): PeerLinks {
     },
     async lastQuorum(peer, self, deadlineMs) {
       const { caller } = await linkTo(peer, self, deadlineMs);
-      const response = await ignoreUnknownMethod(caller.call('peer.witness', {}, deadlineMs));
-      return (response ?? (await caller.call('peer.lastQuorum', {}, deadlineMs))).quorum;
+      return (await caller.call('peer.witness', {}, deadlineMs)).quorum;
     },
     async archive(peer, self, deadlineMs) {
       const { caller } = await linkTo(peer, self, sharedDialMsMax);
@@ -121,8 +118,7 @@ export function openPeerLinks(): PeerLinks {
     },
     async independence(peer, self, deadlineMs) {
       const { caller } = await linkTo(peer, self, sharedDialMsMax);
-      const response = await ignoreUnknownMethod(caller.call('peer.independence', {}, deadlineMs));
-      return response?.memberId ?? null;
+      return (await caller.call('peer.independence', {}, deadlineMs)).memberId;
     },
     async claimTransfer(peer, self, term, deadlineMs) {
       const { caller } = await linkTo(peer, self, deadlineMs);

@@ -21,7 +21,7 @@ export interface PeersEnvironment {
   readonly network: SimNetwork;
   /** Returns 'refused' if no agent is listening, and 'noPower' if the host is off. */
   readonly listening: (node: string) => ListeningAgent | 'refused' | 'noPower';
-  /** If false, the peers report no latency, as older agents do. */
+  /** If false, every query for a peer's latency fails. */
   readonly hasLatency: boolean;
 }
 
@@ -86,7 +86,7 @@ export function simPeers({
     latency: (peer, _self, deadlineMs) =>
       hasLatency
         ? request(peer, deadlineMs, ({ healer }, send) => send(healer.latency()))
-        : Promise.resolve(undefined),
+        : Promise.reject(new Error('simulated agents have a latency only with slow disks')),
     independence: (peer, _self, deadlineMs) =>
       request(peer, deadlineMs, (other, send) => void other.independence().then(send, () => {})),
     claimTransfer: (peer, _self, term, deadlineMs) =>

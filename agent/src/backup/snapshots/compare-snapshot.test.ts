@@ -7,8 +7,8 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { compareSnapshot } from './compare-snapshot.js';
 
 /**
- * Each letter is the data of one other member, of which the first leads. The snapshot has "A". A lowercase member has an
- * older agent, "-" is down, and "!" denies reads.
+ * Each letter is the data of one other member, of which the first leads. The snapshot has "A". A lowercase member's agent
+ * does not respond, "-" is down, and "!" denies reads.
  */
 async function compare(letters: string, incarnationId = 'current') {
   const nodes = [...letters].map((_, at) => String(at));
@@ -23,7 +23,7 @@ async function compare(letters: string, incarnationId = 'current') {
     paths: { stateDir },
     peers: {
       independence: ({ name }: { name: string }) =>
-        /[A-Z]/.test(letterOf(name)) ? Promise.resolve(name) : Promise.reject(new Error('unknown method')),
+        /[A-Z]/.test(letterOf(name)) ? Promise.resolve(name) : Promise.reject(new Error('timeout')),
     },
     connectEtcd: async ({ endpoint }: { endpoint: string }) => ({
       async records() {
@@ -67,7 +67,7 @@ test('a wrong snapshot triggers a comparison of its member', async () => {
 });
 
 test.each([
-  ['one of the two differing members has an older agent', 'Bb', 'undecided'],
+  ['the agent of one of the two differing members does not respond', 'Bb', 'undecided'],
   ['one member differs and the other is down', 'B-', 'undecided'],
   ['all other members are down', '--', 'notCompared'],
   ['the agent may not read the keys', '!!', 'notCompared'],

@@ -312,7 +312,6 @@ export class SnapshotSchedule {
       supersededBytes: this.supersededBytes,
       dbSizeBytes: own.kind === 'answers' ? own.dbSizeBytes : 0,
       watchedMs: this.host.clock.monotonicMs() - this.startedMs,
-      historyAgeMs: this.history.ageMs(),
       isRestored: spec.cluster.previous !== undefined,
       ...(this.archive.needsBase() && { missingBase: { attempts: this.bases } }),
       damage: this.damage.pending(),

@@ -34,9 +34,3 @@ test('the directory rule covers uploaded binaries, and no others', () => {
 test('a host with a packaged etcd needs no rule', () => {
   expect(blockedByFapolicyd({ ...host, uploadsEtcd: false })).toEqual({ untrusted: [] });
 });
-
-test('an older coordinator gets only the fields that it knows', () => {
-  expect(blockedByFapolicyd({ ...host, binaries: [etcd], uploadsEtcd: undefined })).toStrictEqual({
-    untrusted: [etcd],
-  });
-});

@@ -10,8 +10,7 @@ interface FapolicydInputs {
   readonly binaries: readonly string[];
   /** The directory for uploaded binaries. */
   readonly directory: string;
-  /** Undefined if the coordinator is too old to accept `blockedDirectory`. */
-  readonly uploadsEtcd: boolean | undefined;
+  readonly uploadsEtcd: boolean;
 }
 
 /** Trust entries are not enough for `directory`, because each upload first runs from a staging path. */
@@ -26,7 +25,7 @@ export function blockedByFapolicyd({
   const untrusted = binaries.filter(
     (path) => !isAllowed(rules, path) && !trusted.some((entry) => entry.startsWith(`${path} `)),
   );
-  if (uploadsEtcd === undefined || isAllowed(rules, `${directory}/`)) return { untrusted };
+  if (isAllowed(rules, `${directory}/`)) return { untrusted };
   if (!uploadsEtcd && !binaries.some(isUploaded)) return { untrusted };
   return { untrusted: untrusted.filter((path) => !isUploaded(path)), blockedDirectory: directory };
 }

@@ -64,10 +64,9 @@ test.each([
 });
 
 test.each([
-  ["a stopped member's port is not bound", true, true, 'ownEtcd'],
-  ["a port in another installation's etcd.conf is bound", false, true, 'listening'],
-  ['an older coordinator gets the listener that it expects', true, false, 'listening'],
-])('%s', async (_, isMember, isCurrent, kind) => {
+  ["a stopped member's port is not bound", true, 'ownEtcd'],
+  ["a port in another installation's etcd.conf is bound", false, 'listening'],
+])('%s', async (_, isMember, kind) => {
   const node = new FakeNode();
   const { host, dataDir, paths } = node;
   node.service = 'inactive';
@@ -80,7 +79,7 @@ test.each([
   const preflight = new Preflight(host, { onClose() {} } as never);
   onTestFinished(() => preflight.end());
   const params = { dataDir, client: client!, peer: peer!, nonce: 'nonce' };
-  const { ports } = await preflight.begin({ ...params, ...(isCurrent && { sparesMemberPorts: true }) });
+  const { ports } = await preflight.begin(params);
   expect(ports).toEqual({ client: { kind: 'listening' }, peer: { kind } });
   expect((await probeListen('127.0.0.1', peer!.port)).kind).toBe(kind === 'ownEtcd' ? 'free' : 'inUse');
 });

@@ -76,9 +76,9 @@ export class Preflight {
     const reading =
       services.kind === 'systemd' ? await (services as SystemdServiceManager).readUnit() : undefined;
     const etcdRuns = state.kind === 'active' || state.kind === 'activating';
-    const sparesPorts = params.sparesMemberPorts === true && spec !== undefined;
     const checkPort = async (at: EndpointAddress): Promise<PortState> => {
-      const member = sparesPorts ? await memberPortState(host, at) : undefined;
+      // The member may start at any time, so its ports are never bound.
+      const member = spec && (await memberPortState(host, at));
       return member ?? this.listen(at, params.nonce, etcdRuns);
     };
     const [client, peer] = await Promise.all([checkPort(params.client), checkPort(params.peer)]);

@@ -49,7 +49,8 @@ const fapolicydDir = '/etc/fapolicyd';
  */
 async function fapolicydFacts(
   host: AgentHost,
-  { uploadsEtcd }: HostSecurityQuery,
+  // For 0.6.0: its coordinator first asks without `uploadsEtcd`. Afterward, require the field and drop this default.
+  { uploadsEtcd = false }: HostSecurityQuery,
 ): Promise<HostSecurityFacts['fapolicyd']> {
   const { files, services } = host;
   if (services.kind !== 'systemd') return undefined;

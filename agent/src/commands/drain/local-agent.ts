@@ -157,8 +157,6 @@ async function withAgent<T>(
 }
 
 function unreachable(error: unknown): Extract<DrainResult, { kind: 'blocked' }> {
-  if (error instanceof Fault && error.kind === 'unknownMethod')
-    return blocked('the running agent is older than this command', 'systemctl restart etcd-agent');
   if (!(error instanceof DialError || error instanceof LinkError || error instanceof Fault)) throw error;
   return blocked(`the agent on this host does not respond (${error.message})`, 'systemctl status etcd-agent');
 }

@@ -59,7 +59,7 @@ const healthy: StatusFacts = {
   service: { kind: 'active', pid: 8 },
   probes: [probe(0), probe(1), probe(2)],
   certificates: [],
-  activity: { pid: 7, action: null, pausedUntil: null, waiting: [] },
+  activity: { pid: 7, action: null, pausedUntil: null, waiting: [], degrading: [] },
   startBlocked: undefined,
   isUnverified: false,
   etcdctl,

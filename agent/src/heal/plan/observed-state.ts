@@ -248,7 +248,7 @@ export type LogVerdict =
   | { readonly kind: 'noEntries' }
   /** There is no quorum, or no serving member's agent responded. */
   | { readonly kind: 'silent' }
-  /** The peers have purged the entry or are too old, or they lack only entries that may be uncommitted. */
+  /** The peers have purged the entry, or they lack only entries that may be uncommitted. */
   | { readonly kind: 'inconclusive' }
   /** `override` is the shell command that discards the finding. With a quorum, the next comparison finds it again. */
   | {
@@ -363,7 +363,7 @@ export interface PeerWaitFacts {
 
 export interface LatencyFacts {
   readonly own: MemberLatency;
-  /** Fetched only while the local member looks slow or is about to hand over. Omits older and unreachable agents. */
+  /** Fetched only while the local member looks slow or is about to hand over. Omits the agents that do not respond. */
   readonly peers: readonly { readonly node: string; readonly latency: MemberLatency }[];
   /** The time since etcd's counters last showed that it had applied or committed something. */
   readonly progressAgeMs: number | undefined;

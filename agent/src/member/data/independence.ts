@@ -36,7 +36,7 @@ export interface DatabaseOrigin {
 const peerMsMax = 5_000;
 
 /**
- * Returns the members whose hashes count as votes. Omits those whose agents are unreachable or too old to know. Call
+ * Returns the members whose hashes count as votes. Omits those whose agents do not respond. Call
  * this after reading the hashes, so that it covers a database that arrived meanwhile.
  */
 export async function independentMembers(

@@ -40,8 +40,8 @@ const activitySchema = z.object({
       evidence: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).optional(),
     }),
   ),
-  /** The rules that have waited long enough to degrade the cluster. Older agents omit it. */
-  degrading: z.array(z.string()).optional(),
+  /** The rules that have waited long enough to degrade the cluster. */
+  degrading: z.array(z.string()),
 });
 export type AgentActivity = z.infer<typeof activitySchema>;
 
@@ -134,7 +134,7 @@ export class ActivityReport {
   }
 
   /** Logs each problem once, when it degrades the cluster or a pause blocks its repair. Its events are only informational. */
-  private warnAboutProblems({ waiting, degrading = [] }: AgentActivity): void {
+  private warnAboutProblems({ waiting, degrading }: AgentActivity): void {
     const problems = waiting.filter(
       (wait) =>
         degrading.includes(wait.rule) ||

@@ -82,9 +82,7 @@ export class PeerReports {
   private async query(peer: AgentSpecEntry, self: StoredIdentity): Promise<Report | undefined> {
     const previous = this.reports.get(peer.name);
     try {
-      const response = await this.host.peers.monitoring(peer, self, responseMsMax);
-      if (response === undefined) return { revoked: new Set(), offsetMs: undefined };
-      const { revoked, offsetMs, roundTripMs } = response;
+      const { revoked, offsetMs, roundTripMs } = await this.host.peers.monitoring(peer, self, responseMsMax);
       return {
         revoked: new Set(revoked),
         offsetMs: roundTripMs <= roundTripMsMax ? offsetMs : previous?.offsetMs,

@@ -15,7 +15,7 @@ import { type AgentReports, type ClusterOutage, findClusterOutages } from './pla
 
 /** Gives the other agents two polls to finish their reports. It is also the delay before another attempt. */
 const settleMs = 15_000;
-/** The attempts end after this time, for example if the other agents are too old. */
+/** The attempts end after this time, for example if the other agents do not respond. */
 const attemptsMsMax = 3_600_000;
 /** A smaller difference between two clocks is not measured reliably. */
 const offsetMsMin = 1_000;

@@ -277,7 +277,7 @@ test("an agent posts after waiting out a peer's hung delivery, and its polls lea
   expect(worlds[1]).toMatchObject({ delivered: [outage[0]], listeners: 0 });
 });
 
-test('an agent that is partitioned, too old to answer or configured differently posts its own messages', async () => {
+test('an agent that is partitioned, fails to respond or is configured differently posts its own messages', async () => {
   const { worlds, notifiers, show } = await threeAgents();
   worlds[0].isIsolated = true;
   await notifiers[1]!.configure({ ...config, url: `${config.url}new` });

@@ -109,7 +109,7 @@ export class HazardNode extends StepFixture {
     etcd.statuses[2] = { version: '3.4.30' };
     host.connectEtcd = etcd.connect;
     host.machine.bootId = currentBootId;
-    host.peers.latency = async () => undefined;
+    host.peers.latency = () => Promise.reject(new Error('no response'));
     host.peers.independence = async () => null;
     host.peers.view = async ({ name }) => {
       const facts = peer(Number(name.at(-1)));

@@ -26,7 +26,6 @@ const situation = (
   freeBytes: 100 * 1024 ** 3,
   dbSizeBytes: 1024 ** 3,
   watchedMs: hourMs,
-  historyAgeMs: Number.POSITIVE_INFINITY,
   isRestored: false,
   failures: 0,
   failedAgoMs: 0,
@@ -88,19 +87,14 @@ it.each<[string, SnapshotPlanInput, RegExp]>([
     /^take/,
   ],
   [
-    "an older agent's snapshot predates a restore",
-    situation(node('b', null), [node('a', 2)], { isRestored: true, historyAgeMs: 5_000 }),
-    /^take: no snapshot exists since the last restore/,
-  ],
-  [
     'a peer has a snapshot from after a restore',
-    situation(node('b', null), [node('a', 2)], { isRestored: true, historyAgeMs: 3 * hourMs }),
+    situation(node('b', null), [node('a', 2)], { isRestored: true }),
     /the next is due in 4 h/,
   ],
   [
     'the first-ranked agent takes none after a restore on new hosts',
     situation(node('b', null), [node('a', null)], { isRestored: true, watchedMs: 13_000 }),
-    /^take/,
+    /^take: no snapshot exists since the last restore/,
   ],
   ['no peer responds', situation(node('b', 6.01), []), /^take/],
   [

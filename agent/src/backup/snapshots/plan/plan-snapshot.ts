@@ -48,8 +48,6 @@ export interface SnapshotPlanInput {
    * to contact its peers.
    */
   readonly watchedMs: number;
-  /** The time since this agent learned of a restore, or infinity. Older agents report snapshots from before it. */
-  readonly historyAgeMs: number;
   /** Whether the cluster's data has ever been replaced by a restore, an undo or a recovery. */
   readonly isRestored: boolean;
   /** Set if this host's archived log has no snapshot to start from. `attempts` counts the recent snapshots for that reason. */
@@ -79,8 +77,8 @@ const retryMsMax = 60 * 60_000;
 const notEligible = 'this node cannot serve linearizable reads, or a repair or operation is in progress';
 
 export function planSnapshot(situation: SnapshotPlanInput): SnapshotDecision {
-  const { policy, localNode, peers, historyAgeMs, isRestored } = situation;
-  const newest = [localNode, ...peers.filter(({ ageMs }) => ageMs !== null && ageMs <= historyAgeMs)]
+  const { policy, localNode, peers, isRestored } = situation;
+  const newest = [localNode, ...peers]
     .filter(({ ageMs }) => ageMs !== null)
     .reduce<SnapshotCandidate | undefined>(
       (a, b) => (a === undefined || b.ageMs! < a.ageMs! ? b : a),

@@ -70,7 +70,7 @@ test('a copy that is finished after its command has ended is deleted too', async
 
 test.each([
   ['a command', 'a'],
-  ['an older coordinator', undefined],
+  ['a connection that names no command', undefined],
 ])('the copy of %s outlasts a dropped connection, and then becomes a leftover', async (_, command) => {
   const { node, copies, connect, uses, exists } = await setUp();
   const connection = connect(command);

@@ -61,7 +61,7 @@ export class WorkingCopies {
     this.startedMs = host.clock.monotonicMs();
   }
 
-  /** An older coordinator names no command, so each of its connections counts as one that never ends. */
+  /** A connection that names no command counts as one that never ends. */
   begin(connection: Connection, id: string | Connection = connection): Command {
     const command = this.commands.get(id) ?? {
       hashes: new Set(),

@@ -121,7 +121,7 @@ test('a copy regains its vote only when every voter has matched', async () => {
   expect(records.copy).toBeUndefined();
 });
 
-test('a dispute becomes a repair once an agent that was unreachable or too old confirms its vote', async () => {
+test('a dispute becomes a repair once an agent that was unreachable confirms its vote', async () => {
   const { watch, independent } = fakeComparison(['aab']);
   independent.delete(testMemberId(1));
   expect(await watch()).toMatchObject({ kind: 'disputed' });

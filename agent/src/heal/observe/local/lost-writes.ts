@@ -4,7 +4,7 @@
  */
 import { EtcdError } from '@etcd-agent/etcd';
 import { FileError, ignoreErrors, shellWord } from '@etcd-agent/platform';
-import { ignoreUnknownMethod, type MemberSpec } from '@etcd-agent/protocol';
+import type { MemberSpec } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { StateFile } from '../../../host/state/state-file.js';
@@ -171,7 +171,7 @@ export class LostWritesCheck {
 
   /**
    * Returns the responses up to the first match, so that a host that has just left does not delay the start. An agent that
-   * lacks the entry, or is too old to look it up, responds with null.
+   * lacks the entry responds with null.
    */
   private queryPeers(
     peers: MemberSpec['agents'],
@@ -181,10 +181,8 @@ export class LostWritesCheck {
     return new Promise((resolve) => {
       const digests: (string | null)[] = [];
       const queries = peers.map(async (peer) => {
-        const response = await ignoreUnknownMethod(
-          this.host.peers.logEntry(peer, identity, index, peerMsMax),
-        );
-        digests.push(response ?? null);
+        const response = await this.host.peers.logEntry(peer, identity, index, peerMsMax);
+        digests.push(response);
         if (response === digest) resolve(digests);
       });
       void Promise.allSettled(queries).then(() => resolve(digests));

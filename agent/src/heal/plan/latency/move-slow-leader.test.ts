@@ -91,7 +91,7 @@ it.each<[string, Situation]>([
   ['is slower', { others: [latency({ delayMs: 9 }), latency()] }],
   ['is slow', { others: [slow(150), latency({ delayMs: 200 })] }],
   ['has just started', { others: [latency({ delayMs: null }), latency()] }],
-  ['has an older agent', { others: [undefined, latency()] }],
+  ['reports no latency', { others: [undefined, latency()] }],
   ['has a silent agent', { peers: [unreachablePeer(0), peer(1)] }],
   ['needs a repair', { peers: [peer(0, { intent: 'rejoin' }), peer(1)] }],
   ['is being removed', { localNode: { ...localNode, removed: ['etcd0'] } }],
@@ -137,7 +137,7 @@ it.each<[string, string, Situation]>([
     'entries behind',
     { own: slow(300), transfer: { statuses: [follower(0), follower(2, { raftIndex: '90000' })] } },
   ],
-  ['most agents are older', '1 of 3 agents', { others: [] }],
+  ['most agents report no latency', '1 of 3 agents', { others: [] }],
   ['data is corrupt', 'CORRUPT', { transfer: { statuses: [follower(0, { errors: ['alarm:CORRUPT'] })] } }],
 ])('says why it does nothing if %s', (_, text, situation) => {
   const { decision, waiting } = plan(situation);

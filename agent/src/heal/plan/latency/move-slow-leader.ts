@@ -135,7 +135,7 @@ function candidate(
   const reported = latency.peers.find((peer) => peer.node === node)?.latency;
   if (localNode.removed.includes(node)) return `${node} is being removed`;
   if (drain?.node === node) return `${node} is drained`;
-  if (agent?.kind !== 'up' || reported === undefined) return `the agent on ${node} is unreachable or too old`;
+  if (agent?.kind !== 'up' || reported === undefined) return `the agent on ${node} does not respond`;
   if (agent.view.intent !== 'none') return `${node} is being repaired`;
   const { slow, delayMs } = reported;
   if (slow !== null) return formatSlowness(node, slow);

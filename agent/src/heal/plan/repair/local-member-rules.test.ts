@@ -175,7 +175,7 @@ describe('a stopped etcd with intact data', () => {
       });
 
       it.each([
-        ['the peer no longer vouches for it, or is too old', undefined, {}],
+        ['the peer no longer vouches for it', undefined, {}],
         ['another member was the absent one', {}, { absent: ['etcd3'] }],
         ['the peer last served over five minutes ago', {}, { ageMs: 300_001 }],
         ['the WAL contains it', { index: '100' }, {}],

@@ -1,6 +1,6 @@
 /**
  * Decides which agent posts a notice that several agents have queued. An agent discards its copy only if another agent
- * confirms the delivery, so an agent that is down, unreachable or too old can cause a duplicate but never a loss.
+ * confirms the delivery, so an agent that is down or unreachable can cause a duplicate but never a loss.
  */
 import type { PeerDeliveries } from '../../../host/agent-host.js';
 import type { WebhookNotice } from './notice.js';
