@@ -83,6 +83,8 @@ it('pruning is refused during an unfinished restore, which may need a snapshot t
   expect(onPrompt).not.toHaveBeenCalled();
 });
 
+const noZeroedValues = { 'snapshot.zeroed': () => ({ unsettled: [] }) };
+
 const copy = (day: number, verified: object | null = null) =>
   ({
     name: `${day}.snapshot.db`,
@@ -102,7 +104,10 @@ it("superseded copies are pruned on every host, except a survivor's snapshot tha
     [copy(2), copy(3)],
   ];
   const links = stored.map((snapshots, at) =>
-    fakeLink(cluster.nodeAddresses[at]!, { 'snapshot.list': () => ({ snapshots }) as never }),
+    fakeLink(cluster.nodeAddresses[at]!, {
+      ...noZeroedValues,
+      'snapshot.list': () => ({ snapshots }) as never,
+    }),
   );
   vi.spyOn(connect, 'connectToNodes').mockResolvedValue({ links, failures: [] });
   const context = silentContext(cluster.state.path);
@@ -121,6 +126,7 @@ it('only the agent that has a superseded copy deletes it, and its failure fails 
   const forget = vi.fn().mockReturnValue({});
   const links = stored.map((snapshots, at) =>
     fakeLink(cluster.nodeAddresses[at]!, {
+      ...noZeroedValues,
       'snapshot.list': () => ({ snapshots }) as never,
       'snapshot.forget': ({ sha256 }) => forget(at, sha256),
     }),

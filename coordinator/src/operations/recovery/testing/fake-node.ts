@@ -136,6 +136,23 @@ export class FakeNode {
       'agent.hello': () => this.link.hello,
       'agent.level': () => ({ level: this.level }),
       'spec.get': () => ({ spec: this.spec ?? null }),
+      'login.get': () => ({ login: null }),
+      'adopt.status': () => ({ stage: 'none' }),
+      'pki.revocations': () => ({ lists: null }),
+      'pki.peerError': () => ({ error: null }),
+      'heal.status': () => ({ waiting: [] }),
+      'heal.dispute': () => ({ clusterId: null }),
+      'node.dependents': () => ({ units: [] }),
+      'peer.archive': () => ({ archive: null }),
+      'history.ranges': () => ({ ranges: [] }),
+      'work.space': () => ({
+        otherDiskBytes: 2 ** 40,
+        memberCopyBytes: 0,
+        databaseBytes: 0,
+        evictableBytes: 0,
+      }),
+      'work.forecast': () => ({ remainingBytes: this.freeBytes, snapshotMissingBytes: 0, displaced: [] }),
+      'work.keep': () => ({}),
       'install.look': () => ({ etcd: { kind: 'found', version: this.version } }),
       'node.observe': () => ({
         conf: { kind: 'present', initialClusterState: 'existing' },
@@ -169,8 +186,10 @@ export class FakeNode {
       ...this.snapshot(sha256),
       verified: { content: snapshotContent },
     });
+    const list = () => ({ snapshots: [...this.snapshots.values()], freeBytes: this.freeBytes });
     return {
-      'snapshot.list': () => ({ snapshots: [...this.snapshots.values()], freeBytes: this.freeBytes }),
+      'snapshot.list': list,
+      'snapshot.available': () => ({ ...list(), unreadable: null }),
       'snapshot.forget': ({ sha256 }) => this.snapshots.delete(sha256),
       'snapshot.ofDatabase': () => this.store(this.data?.content ?? refuse('no data')),
       'snapshot.ofWal': () => this.store(`${this.data?.content ?? refuse('no data')} and log`),
