@@ -11,6 +11,7 @@ import { openMaintenanceContext } from '../../../cluster/record/open-maintenance
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { saveMigration } from '../../../store/state/migration-record.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
+import { removeOldFormatDownloads } from '../../backup/old-formats.js';
 import { refuseDamagedDatabase } from '../../backup/snapshots/snapshot-defects.js';
 import type { OpenSnapshot } from '../../recovery/from-snapshot/pipeline/open-snapshot.js';
 import { openSnapshotFile } from '../../recovery/from-snapshot/pipeline/open-snapshot.js';
@@ -42,7 +43,6 @@ import {
   changesSinceRevision,
   downloadSourceSnapshot,
   observeMigrationSource,
-  removeSnapshotDownloads,
   searchSourcePatroni,
 } from './source.js';
 import { agentsWithoutCertificate, observeMigrationTarget, testSourceCertificates } from './target.js';
@@ -197,7 +197,7 @@ export class MigrateChange implements Change<ObservedMigration, RestorePlan, Mig
       if (!dryRun)
         requireWritesStopped(await changesSinceRevision(source, since), await searchSourcePatroni(source));
     });
-    await removeSnapshotDownloads(state);
+    await removeOldFormatDownloads(state, 'migrate');
     const snapshot = await progress.phase('Save a snapshot of the source', async (report) => {
       this.download = await downloadSourceSnapshot(source, state, report);
       return openSnapshotFile(this.download.path, "the source's snapshot");

@@ -8,6 +8,7 @@ import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { type MigrationRecord, unfinishedMigration } from '../../../store/state/migration-record.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
+import { removeOldFormatDownloads } from '../../backup/old-formats.js';
 import { readBootstrappedRecord } from '../../recovery/from-snapshot/pipeline/record.js';
 import { runClusterOperation } from '../../recovery/from-snapshot/pipeline/stages.js';
 import type { Change } from '../../runner/change.js';
@@ -19,7 +20,7 @@ import {
 } from './finish-migration.js';
 import type { MigrateRequest } from './migrate-change.js';
 import type { MigrationSourceFacts } from './plan/plan-migration.js';
-import { observeMigrationSource, removeSnapshotDownloads } from './source.js';
+import { observeMigrationSource } from './source.js';
 
 interface Observed {
   readonly cluster: Cluster;
@@ -73,7 +74,7 @@ export function resumeMigration(
       return { id, nodes, resume: command, steps: [`resume operation ${id}`, ...finishMigrationSteps] };
     },
     async execute(migration, { cluster, record, connections }, audited) {
-      await removeSnapshotDownloads(cluster.state);
+      await removeOldFormatDownloads(cluster.state, 'migrate');
       const { progress, cancellation } = context;
       const operation = { cluster, connections, progress, cancellation, audited, timeoutMs };
       const restored =

@@ -154,12 +154,6 @@ export function downloadSourceSnapshot(
   );
 }
 
-/** Removes the named downloads that interrupted runs of earlier releases have left. */
-export async function removeSnapshotDownloads(state: StateDir): Promise<void> {
-  for (const name of await state.names())
-    if (/^\.?migrate-.+\.snapshot\.db/.test(name)) await state.remove(name);
-}
-
 async function refuseSeparateServers(source: ForeignConnection): Promise<void> {
   const { members } = await withSource(source, (client) => client.memberList());
   if (members.length > 1) return;

@@ -77,7 +77,7 @@ export async function downloadStateBackup(
       });
     const files = await open(bucket, recovery, requested);
     const damaged =
-      files instanceof Failure || name !== 's3:latest' ? undefined : await findEssentialDamage(files);
+      files instanceof Failure || name !== 's3:latest' ? undefined : await findOldFormatDamage(files);
     if (!(files instanceof Failure) && damaged === undefined)
       return { name: requested.name, at: requested.at, files };
     const earlier = await firstIntact(bucket, recovery, listed.slice(index + 1, index + 1 + attemptsMax));
@@ -116,13 +116,13 @@ export async function listBackups(bucket: Bucket, cluster: string): Promise<List
 async function firstIntact(bucket: Bucket, recovery: RecoveryFile, candidates: readonly Listed[]) {
   for (const each of candidates) {
     const files = await open(bucket, recovery, each);
-    if (!(files instanceof Failure) && (await findEssentialDamage(files)) === undefined) return each;
+    if (!(files instanceof Failure) && (await findOldFormatDamage(files)) === undefined) return each;
   }
   return undefined;
 }
 
-/** Earlier releases uploaded the state without checking it. */
-async function findEssentialDamage(files: StateFiles): Promise<string | undefined> {
+/** Before format 12, the coordinator uploaded the state without checking it. */
+async function findOldFormatDamage(files: StateFiles): Promise<string | undefined> {
   const damaged = (await checkStateFiles(files)).find(isEssential);
   return damaged && describeDamage('', damaged);
 }

@@ -105,7 +105,7 @@ export async function fetchNewestSnapshot(
       const kept = await lastFilesWithout(unsettled, [...pathsBeyond(1), file]);
       const retention = await settleRetention(directory, name, keep);
       const surplus = pathsBeyond(retention.keep).filter((path) => !kept.includes(path));
-      // An earlier release recorded no count, so the directory never shrinks by a guess.
+      // An old-format directory, which 0.6.0 or earlier filled, has no recorded count. It never shrinks by a guess.
       const pruned = retention.isGuess ? surplus.slice(0, copied ? 1 : 0) : surplus;
       for (const path of pruned) await linuxFiles.remove(path);
       return {

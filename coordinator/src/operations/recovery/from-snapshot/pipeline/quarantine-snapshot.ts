@@ -12,6 +12,7 @@ import { runOnAllAgents } from '../../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../../cluster/link/dial-node.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 import type { StateDir } from '../../../../store/state/state-dir.js';
+import { removeOldFormatDownloads } from '../../../backup/old-formats.js';
 import { refuseDamagedMember } from '../../../backup/snapshots/snapshot-defects.js';
 
 /** The snapshot stays on the node. */
@@ -21,9 +22,7 @@ export async function snapshotQuarantine(
   operation: string,
   report: PhaseReporter,
 ): Promise<StoredSnapshot> {
-  // Interrupted runs of earlier releases left files as large as the database.
-  for (const name of await state.names())
-    if (/^\.?undo-.+\.snapshot\.db/.test(name)) await state.remove(name);
+  await removeOldFormatDownloads(state, 'undo');
   const snapshot = await runOnAgent(link, () =>
     callWithProgress(link, report, 'snapshot.ofOperation', { operation }),
   );

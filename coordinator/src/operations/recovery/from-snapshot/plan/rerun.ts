@@ -4,7 +4,7 @@ import { Failure } from '../../../../base/failure.js';
 import type { UnfinishedOperation } from '../../../../cluster/record/unfinished-restore.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 
-/** The choices that a restore stores in its audit record. Earlier releases stored only `alias`. */
+/** The choices that a restore stores in its audit record. An old-format record (before format 11) has only `alias`. */
 export interface OriginalRestoreOptions {
   /** The argument as typed, if it is `latest`, `s3:latest` or `--until`. */
   readonly alias?: string | undefined;
