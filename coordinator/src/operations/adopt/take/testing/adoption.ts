@@ -23,6 +23,7 @@ export async function adoptionWorld(taken: string[] = []) {
     stages[name] = taken.includes(name) ? 'taken' : 'none';
     node.handlers['adopt.status'] = () => ({ stage: stages[name], isBusy: false, undoProblem: null });
     node.handlers['adopt.prepare'] = () => ({});
+    node.handlers['node.dependents'] = () => ({ units: [] });
     node.handlers['adopt.take'] = ({ spec, certificates }) => {
       stages[name] = 'taken';
       Object.assign(node, { spec, certificates });

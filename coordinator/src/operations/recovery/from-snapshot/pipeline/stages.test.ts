@@ -30,7 +30,7 @@ test.each([
     };
     const open = vi.spyOn(LiveKeyReader, 'open').mockResolvedValue(live as never);
     onTestFinished(() => open.mockRestore());
-    const link = fakeLink({ name: 'n0' } as never, { 'snapshot.list': () => ({ snapshots }) as never });
+    const link = fakeLink({ name: 'n0' } as never, { 'snapshot.available': () => ({ snapshots }) as never });
     const configDigests = keptConfigDigests(
       { patroni: [{ prefix: '/db/', keptKeys: ['config'] }] } as never,
       [{ kind: 'put', key, value: Buffer.from('{"ttl":30,"pause":true}') }],
