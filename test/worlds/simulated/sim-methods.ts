@@ -72,18 +72,18 @@ const snapshotMethods: Models = {
     host.snapshots.add(sha256);
     return { kind: 'stored' };
   },
-  'snapshot.available': unsupported,
-  'work.begin': unsupported,
-  'work.forecast': unsupported,
-  'work.keep': unsupported,
-  'work.space': unsupported,
-  'snapshot.forget': async ({ sha256 }, host) => ({ removed: host.snapshots.delete(sha256) }),
-  'snapshot.list': async (_, host) => ({
-    directory: '/snapshots',
-    freeBytes: host.freeBytes(),
-    snapshots: [...host.snapshots].map((sha256) => host.snapshot(sha256).stored),
-    schedule: null,
+  'work.begin': async () => ({}),
+  'work.end': async () => ({}),
+  'work.keep': async () => ({}),
+  'work.space': async () => ({ otherDiskBytes: 0, memberCopyBytes: 0, databaseBytes: 0, evictableBytes: 0 }),
+  'work.forecast': async (_, host) => ({
+    remainingBytes: host.freeBytes(),
+    snapshotMissingBytes: 0,
+    displaced: [],
   }),
+  'snapshot.forget': async ({ sha256 }, host) => ({ removed: host.snapshots.delete(sha256) }),
+  'snapshot.list': async (_, host) => ({ ...storedSnapshots(host), schedule: null }),
+  'snapshot.available': async (_, host) => ({ ...storedSnapshots(host), unreadable: null }),
   async 'snapshot.readBinary'({ sha256 }, host) {
     const { file } = host.snapshot(sha256);
     return { bytes: file.length, attachment: new Uint8Array(file) };
@@ -121,8 +121,24 @@ const certificateMethods: Models = {
 
 /** Every check of a host passes. */
 const checkMethods: Models = {
-  'disk.report': unsupported,
-  'preflight.security': unsupported,
+  async 'disk.report'(_, host) {
+    const { observedAt, spec, service } = await host.handleRequest('node.observe', { etcd: 'leave' });
+    const why = 'the report is not simulated';
+    return {
+      node: host.node,
+      observedAt,
+      spec,
+      service,
+      dataDir: host.spec()?.etcd.dataDir ?? null,
+      etcd: { kind: 'silent', why },
+      data: { kind: 'unknown', why },
+      quarantines: [],
+      remembered: [],
+      served: null,
+      paused: false,
+    };
+  },
+  'preflight.security': async () => ({ errors: [] }),
   async 'preflight.begin'(_, host) {
     const { observedAt, service, dataDir } = await host.handleRequest('node.observe', { etcd: 'leave' });
     const port = { kind: host.service.process === undefined ? 'listening' : 'ownEtcd' } as const;
@@ -133,6 +149,8 @@ const checkMethods: Models = {
       addresses: host.machine.addresses,
       dataDir: host.spec() === undefined ? { kind: 'missing' } : dataDir,
       disk: { kind: 'measured', freeBytes: host.freeBytes(), fsyncMsMedian: 1, fsyncMsMax: 1 },
+      environment: { proxies: [], overridden: [] },
+      memory: { totalBytes: 16 * 1024 ** 3, availableBytes: 12 * 1024 ** 3, swapUsedBytes: 0 },
       account: { kind: 'notUsed' },
       ports: { client: port, peer: port },
     };
@@ -173,7 +191,7 @@ function installedEtcd({ packagedEtcdVersion }: SimHost) {
   return { kind: 'found', path: '/usr/bin/etcd', version: packagedEtcdVersion } as const;
 }
 
-/** The coordinator continues without the response, as it does with an older agent. */
-function unsupported(): Promise<never> {
-  return Promise.reject(new Fault('unknownMethod', 'the method is not simulated'));
+function storedSnapshots(host: SimHost) {
+  const snapshots = [...host.snapshots].map((sha256) => host.snapshot(sha256).stored);
+  return { directory: '/snapshots', freeBytes: host.freeBytes(), snapshots };
 }
