@@ -86,6 +86,10 @@ export class RunningNode {
       'heal.status': () => healStatusOf(this.name),
       'install.look': () => ({ etcd: { kind: 'found', version: this.installedVersion } }) as never,
       'etcd.trial': () => ({ state: 'none', why: '' }),
+      'etcd.plaintextConnections': () => ({ incoming: [], own: [] }),
+      'rehearsal.checkHost': () => ({ problems: [], awaitsProbe: false, databaseBytes: null }),
+      'rehearsal.run': () => ({ kind: 'served' }),
+      'pki.rehearse': () => ({ kind: 'served' }),
       'spec.get': () => ({ spec: this.spec ?? null }),
       'spec.apply': ({ spec }) => {
         this.set({ spec, generation: spec.generation });

@@ -1,7 +1,6 @@
 /** Observes the previous member of a lost host, and marks it for replacement as `token --replace` does. */
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { queryOptional } from '../../cluster/agents/optional-query.js';
 import { queryAgents, withAgents } from '../../cluster/agents/query-agents.js';
 import { findMemberEntry } from '../../cluster/members/plan/member-states.js';
 import { probeCluster } from '../../cluster/members/probe-members.js';
@@ -34,9 +33,7 @@ export async function observeLostMember(cluster: Cluster, node: string): Promise
     withAgents(cluster, others, (connections) =>
       queryAgents(connections, async (link) => {
         const { sights } = await link.call('peer.view', {});
-        const drains = await queryOptional(link, ({ call }) => call('peer.drain', {}));
-        if (drains.kind === 'failed') throw drains.failure;
-        const drain = drains.kind === 'answered' ? drains.value.drain : null;
+        const { drain } = await link.call('peer.drain', {});
         return { sight: sights.find((each) => each.node === node), drain };
       }),
     ),

@@ -31,7 +31,6 @@ import type { ResourceScope } from '../runner/change.js';
 import type { StoredCluster } from './inspect-hosts.js';
 import {
   applyPlanHasWork,
-  canRehearse,
   planNodeAdditions,
   withUpdatedAgents,
   withUpgradedEtcd,
@@ -124,10 +123,8 @@ export async function previewRunningCluster(
       what: `the host at the new address of ${rebuilt.name} does not have that node's identity`,
     });
 
-  // An agent that is stopped or too old cannot test the change yet. Each stage rehearses again before it acts.
-  const mayRehearse = updated.every((node) =>
-    canRehearse(observed.live!.levels.get(node), target, observed.uploads),
-  );
+  // An agent that is not running yet cannot test the change. Each stage rehearses again before it acts.
+  const mayRehearse = updated.every((node) => live.agents.has(node));
   const arriving = nodeAddressesOf(target).filter(({ name }) => added.includes(name));
   if (mayRehearse && dnsNamesOf(arriving).length > 0)
     await checkNameResolution(context.stateDir, observed.connections.links, arriving);
@@ -139,7 +136,6 @@ export async function previewRunningCluster(
     members: live.state.members
       .map(({ node }) => node)
       .filter((node) => (isUpgradeFirst || stays(node)) && !replacing.includes(node)),
-    levels: live.levels,
     mayRehearse,
   });
 
@@ -177,7 +173,6 @@ export async function previewRunningCluster(
           )
         : []),
       ...observed.clientNotes,
-      ...(observed.revocationNotes ?? []),
       ...(leaving.length > 0 && observed.endpointUsers !== undefined
         ? deferredRemovalWarnings(observed.endpointUsers, nodeAddressesOf(target), request.disconnectClients)
         : []),

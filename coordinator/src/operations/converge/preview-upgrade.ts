@@ -37,7 +37,6 @@ interface Situation {
   readonly topology: Topology;
   /** The members that exist both now and at the time of the upgrade. */
   readonly members: readonly string[];
-  readonly levels: ReadonlyMap<string, number>;
   readonly mayRehearse: boolean;
 }
 
@@ -45,7 +44,7 @@ interface Situation {
 export async function previewUpgrade(
   context: CommandContext,
   request: ConvergeRequest,
-  { observed, topology, members, levels, mayRehearse }: Situation,
+  { observed, topology, members, mayRehearse }: Situation,
 ): Promise<{ readonly upgrade?: PlannedUpgrade; readonly warnings: readonly string[] }> {
   const { install } = observed.target.etcd;
   const isMember = ({ nodeAddress }: AgentConnections['links' | 'failures'][number]) =>
@@ -102,10 +101,10 @@ export async function previewUpgrade(
 
   const stored = await openMaintenanceContext(context.stateDir);
   const maintenance = { ...stored, cluster: { ...stored.cluster, topology } };
-  const facts = {
-    ...onlyMembers(await readUpgradeFacts(context, { maintenance, connections }, undefined, known), members),
-    agentLevels: levels,
-  };
+  const facts = onlyMembers(
+    await readUpgradeFacts(context, { maintenance, connections }, undefined, known),
+    members,
+  );
   const plan = planUpgrade(facts, request.canary, request.disconnectClients);
   if (plan.steps.length === 0) return { warnings: [] };
   const isOnHosts = !request.dryRun || known === undefined;

@@ -3,8 +3,6 @@ import { certificateSha256 } from '@etcd-agent/pki';
 import { acceptsConnections, DialError, ignoreErrors } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
-import { requireCapability } from '../../cluster/agents/plan/require-agents.js';
-import { agentFeatureLevels } from '../../cluster/agents/query-agents.js';
 import { runOnAllAgents } from '../../cluster/link/connect.js';
 import { isNotEnrolled, toNodeFailure } from '../../cluster/link/dial-error.js';
 import { dialNode, type NodeLink } from '../../cluster/link/dial-node.js';
@@ -72,7 +70,6 @@ export async function observeDestroy(
     ...unrecorded,
   ];
   const links = results.flatMap(({ result }) => (result instanceof Failure ? [] : [result]));
-  requireCapability(await agentFeatureLevels({ links, failures: [] }), 'destroy', 'destroy');
   const checks = await runOnAllAgents(links, (link) => link.call('node.destroy', { mark, dryRun: true }));
   const missingData = checks.flatMap(({ missingData: dataDir }, at) =>
     dataDir === null ? [] : [{ node: links[at]!.nodeAddress.name, dataDir }],

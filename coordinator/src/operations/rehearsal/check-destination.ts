@@ -5,8 +5,7 @@ import { isOffsiteError, stateBackupPrefix } from '@etcd-agent/offsite/formats';
 import type { S3DestinationCheck, S3Settings, UploadConfig } from '@etcd-agent/protocol';
 import type { Warning } from '../../base/advice/warning.js';
 import { Failure } from '../../base/failure.js';
-import { requireCapability } from '../../cluster/agents/plan/require-agents.js';
-import { agentFeatureLevels, queryAgents } from '../../cluster/agents/query-agents.js';
+import { queryAgents } from '../../cluster/agents/query-agents.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { claimBucketPrefix } from '../../cluster/secrets/claim-prefix.js';
 import { readS3Credentials, readS3Destination } from '../../cluster/secrets/s3-access.js';
@@ -26,16 +25,10 @@ export async function checkBackupDestination(
   config: UploadConfig,
   links: readonly NodeLink[],
 ): Promise<Warning[]> {
-  const connections = { links, failures: [] };
-  const levels = await agentFeatureLevels(connections);
-  requireCapability(levels, 'uploads', 'snapshots.s3');
-  if (snapshots?.continuous) requireCapability(levels, 'logArchive', 'snapshots.continuous');
-  if (config.credentials.accessKeyId === undefined)
-    requireCapability(levels, 'credentialProcess', 'credential_process');
   const request = { config, ...(snapshots?.continuous && { log: true as const }) };
   const backsUpState = (await readBackupKey(state)) !== undefined;
   const [{ responded, unreachable }, own] = await Promise.all([
-    queryAgents(connections, (link) => link.call('s3.check', request, checkMsMax)),
+    queryAgents({ links, failures: [] }, (link) => link.call('s3.check', request, checkMsMax)),
     backsUpState ? checkFromCoordinator(cluster, config) : undefined,
   ]);
   if (unreachable[0] !== undefined) throw unreachable[0].failure;

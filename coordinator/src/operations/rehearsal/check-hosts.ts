@@ -1,7 +1,6 @@
 /** Verifies that new addresses and ports are usable on the target hosts. */
 import { randomBytes } from 'node:crypto';
 import type { ProbeResult, ProbeTarget } from '@etcd-agent/protocol';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { runOnAllAgents, withProbeListeners } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { PreflightReport } from '../../cluster/preflight/findings.js';
@@ -22,8 +21,7 @@ export interface HostConnectivityFindings {
 
 /**
  * Checks that the nodes in `links` can listen on their new addresses and that the nodes in `peers` can reach them.
- * Agents that are too old to support this check are skipped. The peer ports of the nodes in `alsoProbed` are probed
- * only to learn the source addresses.
+ * The peer ports of the nodes in `alsoProbed` are probed only to learn the source addresses.
  */
 export async function checkHostConnectivity(
   links: readonly NodeLink[],
@@ -33,13 +31,10 @@ export async function checkHostConnectivity(
 ): Promise<HostConnectivityFindings> {
   const nonce = randomBytes(16).toString('hex');
   return withProbeListeners(links, async () => {
-    const responses = await runOnAllAgents(links, async ({ call, nodeAddress }) => {
-      const check = await ignoreUnknownMethod(
-        call('rehearsal.checkHost', { settings: etcdSettingsOf(etcdTuningOf({ etcd }), nodeAddress), nonce }),
-      );
-      return check === undefined ? [] : [{ ...nodeAddress, ...check }];
+    const checks = await runOnAllAgents(links, async ({ call, nodeAddress }) => {
+      const settings = etcdSettingsOf(etcdTuningOf({ etcd }), nodeAddress);
+      return { ...nodeAddress, ...(await call('rehearsal.checkHost', { settings, nonce })) };
     });
-    const checks = responses.flat();
     const targets = checks
       .filter(({ name, awaitsProbe }) => awaitsProbe || alsoProbed.includes(name))
       .map(

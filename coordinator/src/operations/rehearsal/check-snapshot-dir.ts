@@ -1,6 +1,6 @@
 /** Tests `snapshots.dir` from the agents. */
 
-import { Fault, ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { Fault } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../base/advice/retry.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
@@ -11,7 +11,7 @@ import type { Topology } from '../../store/topology/read.js';
 
 const testMsMax = 30_000;
 
-/** Returns the problems. An agent that is too old to run the test reports none. */
+/** Returns the problems. */
 export async function checkSnapshotDir(
   { snapshots }: Pick<Topology, 'snapshots'>,
   links: readonly NodeLink[],
@@ -19,7 +19,7 @@ export async function checkSnapshotDir(
   const dir = snapshots?.dir;
   if (dir === undefined) return [];
   const { responded, unreachable } = await queryAgents({ links, failures: [] }, (link) =>
-    ignoreUnknownMethod(link.call('snapshot.testDirectory', { dir }, testMsMax)),
+    link.call('snapshot.testDirectory', { dir }, testMsMax),
   );
   const failures = unreachable.map(({ nodeAddress, failure: { parts, cause } }) =>
     preflightFinding(
@@ -31,7 +31,7 @@ export async function checkSnapshotDir(
     ),
   );
   const exposed = responded
-    .filter(({ value }) => value?.isReadableByOthers)
+    .filter(({ value }) => value.isReadableByOthers)
     .map(({ nodeAddress }) =>
       preflightFinding(nodeAddress, 'snapshots', 'warn', `other users can read the backups in ${dir}`, {
         next: 'restrict the mount to root; for SMB, add the options file_mode=0600,dir_mode=0700',

@@ -36,16 +36,11 @@ function rehearseOn(agents: readonly Record<string, unknown>[], etcd = '{}'): Pr
 
 const refusal = (where: string) => ({ parts: { exit: 'refused', where: [expect.stringContaining(where)] } });
 
-test('if agents are too old to test new etcd settings in advance, the change proceeds with a warning that names them', async () => {
-  expect(await rehearseOn([current, { 'etcd.tryOptions': { problems: [] } }, {}])).toEqual([
-    expect.stringMatching(/not tested in advance on n1, n2: .*too old .*roll them back/),
+test('if agents cannot test new etcd settings in advance, the change proceeds with a warning that names them', async () => {
+  const skipping = { ...current, 'rehearsal.run': { kind: 'skipped', why: 'no disk space' } };
+  expect(await rehearseOn([current, skipping, skipping])).toEqual([
+    expect.stringContaining('not tested in advance on n1, n2: no disk space'),
   ]);
-});
-
-test('a change is refused if an older agent, which can test only etcd options, reports an unknown option', async () => {
-  await expect(rehearseOn([{ 'etcd.tryOptions': { problems: ['not defined'] } }])).rejects.toMatchObject(
-    refusal('n0: not defined'),
-  );
 });
 
 test('a settings change is refused if the database exceeds 2 GiB and the topology sets no larger quota', async () => {

@@ -4,14 +4,12 @@
  */
 
 import { effectiveQuota, harmfulSettings, typicalValueBytes } from '@etcd-agent/etcd';
-import { formatBytes, ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { formatBytes } from '@etcd-agent/protocol';
 import { changeThenApplyAdvice, editTopologyAdvice } from '../../base/advice/refusals.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { type Warning, warning } from '../../base/advice/warning.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure, type Remedy } from '../../base/failure.js';
-import { requireTopologySupport } from '../../cluster/agents/plan/require-agents.js';
-import { agentFeatureLevels } from '../../cluster/agents/query-agents.js';
 import { type AgentConnections, combineNodeFailures, runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { HostDnsLookups } from '../../cluster/preflight/check-dns.js';
@@ -76,7 +74,6 @@ export async function rehearseTopology(
   const links = peers.filter(({ nodeAddress }) => nodes?.includes(nodeAddress.name) ?? true);
   const names = links.map(({ nodeAddress }) => nodeAddress.name);
   if (names.length === 0) return [];
-  requireTopologySupport(await agentFeatureLevels({ links: peers, failures: [] }), topology);
   const inherited = await refuseHarmfulSettings(stateDir, topology, names);
   return progress.phase(`Test the etcd settings on ${names.join(', ')}`, async () => {
     const lookups = await checkNameResolution(stateDir, peers);
@@ -153,23 +150,13 @@ async function runTemporaryEtcd(
   binary: string | undefined,
 ): Promise<{ readonly problems: readonly string[]; readonly skipped?: string }> {
   const choice = binary === undefined ? {} : { program: binary };
-  const result = await ignoreUnknownMethod(
-    call(
-      'rehearsal.run',
-      { settings: etcdSettingsOf(etcdTuningOf({ etcd }), nodeAddress), ...choice },
-      responseMsMax,
-    ),
+  const result = await call(
+    'rehearsal.run',
+    { settings: etcdSettingsOf(etcdTuningOf({ etcd }), nodeAddress), ...choice },
+    responseMsMax,
   );
-  if (result?.kind === 'failed') return result;
-  if (result?.kind === 'served') return { problems: [] };
-  if (result?.kind === 'skipped') return { problems: [], skipped: result.why };
-  const tested = await ignoreUnknownMethod(
-    call('etcd.tryOptions', { options: etcd.options ?? {}, ...choice }),
-  );
-  return {
-    problems: tested?.problems ?? [],
-    skipped: 'the agent is too old to test changes in advance or roll them back automatically',
-  };
+  if (result.kind === 'failed') return result;
+  return result.kind === 'skipped' ? { problems: [], skipped: result.why } : { problems: [] };
 }
 
 function refuse(what: string, where: readonly string[], advice: Remedy): void {

@@ -6,14 +6,14 @@ import { applicationConnections, connectedClientNotes, nonAgentConnections } fro
 const nodes = nodeAddresses(3);
 const [first, second] = nodes.map(({ address }) => address);
 
-it('connections from agents and etcd itself are not applications, but others from a node are', () => {
+it('one connection from an agent that did not respond is not an application, but others from its host are', () => {
   const clients = [
     { address: '10.9.0.1', connections: 2 },
-    { address: first!, connections: 2 },
+    { address: first!, connections: 1 },
     { address: second!, connections: 1 },
   ];
-  expect(applicationConnections(clients, 'n0', nodes)).toEqual([{ address: '10.9.0.1', connections: 2 }]);
-  expect(applicationConnections([{ address: second!, connections: 5 }], 'n0', nodes)).toEqual([
+  expect(applicationConnections(clients, nodes)).toEqual([{ address: '10.9.0.1', connections: 2 }]);
+  expect(applicationConnections([{ address: second!, connections: 5 }], nodes)).toEqual([
     { address: second, connections: 4 },
   ]);
 });

@@ -8,7 +8,6 @@ import { collectAnswers } from '../../cluster/agents/optional-query.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
 import { resolvedAddresses } from '../../cluster/preflight/check-dns.js';
 import { resolveNodeHostnames } from '../../cluster/preflight/resolve-names.js';
-import { isLoopback, isWildcard, urlHost } from '../../store/topology/addresses.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { type ConnectedClient, describeClient, patroniHostsOf } from './plan/closing-endpoints.js';
 
@@ -31,13 +30,11 @@ export async function listConnectedClients(
   if (queried.length === 0) return [];
   const samples = [await sampleSockets(links), await sampleSockets(links)] as const;
   const unreported = nodeAddresses.filter(({ name }) => !samples[1].has(name));
-  const responded = await collectAnswers(queried, 'the connected clients', async (link) => {
-    const { name } = link.nodeAddress;
+  const sampled = queried.filter(({ nodeAddress }) => samples[1].has(nodeAddress.name));
+  const responded = await collectAnswers(sampled, 'the connected clients', async (link) => {
     const dns =
       unreported.length === 0 ? undefined : (await resolveNodeHostnames([link], nodeAddresses))[0]?.report;
-    return samples[1].has(name)
-      ? applicationConnections(nonAgentConnections(name, samples), name, unreported, dns)
-      : applicationConnections((await link.call('etcd.clients', {})).clients, name, nodeAddresses, dns);
+    return applicationConnections(nonAgentConnections(link.nodeAddress.name, samples), unreported, dns);
   });
   return responded.flatMap(({ nodeAddress: { name: node }, value }) =>
     value.map((each) => ({ node, ...each })),
@@ -69,25 +66,15 @@ export function nonAgentConnections(node: string, samples: readonly [Sample, Sam
     .sort((a, b) => b.connections - a.connections);
 }
 
-/**
- * Subtracts the usual connections of nodes whose agents are too old to identify them, or did not respond: one from each
- * agent, and one per scheme from the member itself for its JSON gateway.
- */
+/** Subtracts one connection for each agent in `unreported`, because those agents have not identified their own. */
 export function applicationConnections(
   clients: readonly Connected[],
-  node: string,
-  nodeAddresses: readonly NodeAddress[],
+  unreported: readonly NodeAddress[],
   dns?: DnsReport,
 ): Connected[] {
-  const { listenClientURLs = [], plaintextURLs = [] } = nodeAddresses.find(({ name }) => name === node) ?? {};
-  // The gateway connects to each listener, and reaches a wildcard listener through loopback.
-  const gateways = (address: string) =>
-    [listenClientURLs, plaintextURLs]
-      .map((urls) => urls.map(urlHost))
-      .filter((hosts) => hosts.includes(address) || (isLoopback(address) && hosts.some(isWildcard))).length;
   return clients.flatMap(({ address, connections }) => {
-    const agents = nodeAddresses.filter((each) => resolvedAddresses(each.address, dns).includes(address));
-    const left = connections - agents.length - gateways(address);
+    const agents = unreported.filter((each) => resolvedAddresses(each.address, dns).includes(address));
+    const left = connections - agents.length;
     return left > 0 ? [{ address, connections: left }] : [];
   });
 }

@@ -3,7 +3,7 @@
 import { quotaFullRatio } from '@etcd-agent/etcd';
 import { observeUntil } from '@etcd-agent/platform';
 import { system } from '../../base/system.js';
-import { agentFeatureLevel, queryAgents } from '../../cluster/agents/query-agents.js';
+import { queryAgents } from '../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { observeMembers } from '../../cluster/members/observe-members.js';
@@ -43,18 +43,16 @@ async function observeOnce(
   const observing = observeForQuota(maintenance, quotaBytes);
   const [state, { responded, unreachable }] = await Promise.all([
     observing,
-    // An agent whose level is unknown counts as unreachable, so that it passes no check of its capabilities.
-    queryAgents(connections, (link) => Promise.all([agentFacts(link, observing), agentFeatureLevel(link)])),
+    queryAgents(connections, (link) => agentFacts(link, observing)),
   ]);
   const revoked = await nodesWithRevokedConnections(maintenance.cluster.state);
   const agents = new Map(
-    responded.map(({ nodeAddress: { name }, value: [facts] }) => [
+    responded.map(({ nodeAddress: { name }, value: facts }) => [
       name,
       { ...facts, hasRevokedConnections: revoked.includes(name) },
     ]),
   );
-  const levels = new Map(responded.map(({ nodeAddress, value: [, level] }) => [nodeAddress.name, level]));
-  return { state, levels, unreachable, agents };
+  return { state, unreachable, agents };
 }
 
 /** Reads the members' state, fetching only the details needed to check their databases against the given quota. */

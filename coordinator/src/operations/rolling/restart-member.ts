@@ -7,7 +7,6 @@ import {
   type AgentMethods,
   dbLoadMsPerByte,
   formatDuration,
-  ignoreUnknownMethod,
   LinkError,
   type NodeObservation,
   type RpcParams,
@@ -136,10 +135,10 @@ async function sendRestart(
   }
 }
 
-/** The agent queues `etcd.trial` behind a running restart. Returns undefined if it is too old for that method. */
-async function observeAfterRestart(link: NodeLink): Promise<NodeObservation | undefined> {
-  const trial = await ignoreUnknownMethod(link.call('etcd.trial', {}, restartMsMax));
-  return trial === undefined ? undefined : link.call('node.observe', { etcd: 'leave' });
+/** The agent queues `etcd.trial` behind a running restart. */
+async function observeAfterRestart(link: NodeLink): Promise<NodeObservation> {
+  await link.call('etcd.trial', {}, restartMsMax);
+  return link.call('node.observe', { etcd: 'leave' });
 }
 
 /** Restarts etcd on one member, and returns the cluster state once the member is serving again. */
@@ -172,7 +171,7 @@ export async function waitUntilServing({
     const { healthy = false, why = 'etcd is not responding' } =
       state.members.find((each) => each.node === node) ?? {};
     const [trial, observation] = await Promise.all([
-      ignoreUnknownMethod(link.call('etcd.trial', {})),
+      link.call('etcd.trial', {}),
       link.call('node.observe', { etcd: 'leave' }),
     ]).catch(() => []);
     const nowMs = clock.monotonicMs();

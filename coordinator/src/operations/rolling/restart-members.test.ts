@@ -218,40 +218,6 @@ describe('a new address', () => {
   });
 });
 
-describe('with an agent that cannot roll back', () => {
-  const program = { sha256: 'new', previous: new Map([['n1', 'old']]) };
-
-  it.each([
-    ['is reverted while another member runs the old version', ['n0'], ['restart n1 new', 'restart n1 old']],
-    ['is kept once all other members are upgraded', ['n0', 'n2'], ['restart n1 new']],
-  ])('a binary that fails %s', async (_, upgraded, history) => {
-    const node = cluster.node('n1');
-    node.set({ level: 2, afterRestart: () => node.set({ isUp: cluster.history.length > 1 }) });
-    for (const name of upgraded) cluster.node(name).version = '3.6.18';
-    await expect(restart({ program })).rejects.toThrow('not healthy');
-    expect(cluster.history).toEqual(history);
-  });
-
-  it('a refused switch causes no restart with the old binary', async () => {
-    const node = cluster.node('n1');
-    node.level = 2;
-    node.handlers['etcd.restart'] = () => {
-      node.handlers = {};
-      return refuseRestart();
-    };
-    await expect(restart({ program })).rejects.toThrow('refused to restart');
-    expect(cluster.history).toEqual([]);
-  });
-
-  it('a member that is down is left for its agent to start', async () => {
-    cluster.setAll({ level: 2 });
-    cluster.node('n1').isUp = false;
-    cluster.afterSleep = () => cluster.setAll({ isUp: true });
-    await restart({ nodes: ['n1', 'n2'] });
-    expect(cluster.history).toEqual(['restart n2']);
-  });
-});
-
 it('the peer URL is reverted even if the rolled-back member is still down', async () => {
   const node = cluster.node('n1');
   node.afterRestart = () => node.set({ isUp: false });

@@ -7,7 +7,7 @@
 
 import { effectiveQuota, restartDuringAlarmRisk } from '@etcd-agent/etcd';
 import { observeUntil } from '@etcd-agent/platform';
-import { formatDuration, hasCapability } from '@etcd-agent/protocol';
+import { formatDuration } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { warning } from '../../base/advice/warning.js';
@@ -15,10 +15,8 @@ import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { system } from '../../base/system.js';
 import { queryOptional } from '../../cluster/agents/optional-query.js';
-import { agentFeatureLevel } from '../../cluster/agents/query-agents.js';
 import { queryLatencies } from '../../cluster/agents/query-latencies.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
-import { toNodeFailure } from '../../cluster/link/dial-error.js';
 import { etcdNetwork } from '../../cluster/members/etcd-network.js';
 import type { ClusterState, MemberState } from '../../cluster/members/plan/member-states.js';
 import { findMemberEntry } from '../../cluster/members/plan/member-states.js';
@@ -26,7 +24,6 @@ import type { MaintenanceContext } from '../../cluster/record/open-maintenance.j
 import { openMaintenanceContext } from '../../cluster/record/open-maintenance.js';
 import { recordClosedConnections } from '../../cluster/revocation/open-connections.js';
 import { syncRevocations } from '../../cluster/revocation/revocation.js';
-import { isMinorVersionChange } from '../../cluster/specs/plan/pending-restart.js';
 import type { AuditedOperation } from '../../store/audit/operation.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
@@ -42,12 +39,7 @@ import { observeForQuota } from './observe-restarts.js';
 import { withoutDownNodes } from './plan/next-member.js';
 import { isAlarmFromSmallerQuota, refuseInsufficientQuota } from './plan/quota-rules.js';
 import { rebootHost } from './reboot-host.js';
-import {
-  type RestartMemberOptions,
-  RestartRejected,
-  restartMember,
-  waitUntilServing,
-} from './restart-member.js';
+import { RestartRejected, restartMember } from './restart-member.js';
 import { runRollingChange } from './rolling-change.js';
 import { monitorSoakPeriod, watchCanary } from './soak.js';
 import { createMemberConnector } from './transfer-leadership.js';
@@ -72,8 +64,8 @@ export interface RollingRestartOptions {
   readonly bypassed?: readonly string[] | undefined;
   readonly nodes: readonly string[];
   readonly canary?: Canary | undefined;
-  /** The etcd binary to switch to. `previous` maps each node to its current binary, for rollback. */
-  readonly program?: { readonly sha256: string; readonly previous: ReadonlyMap<string, string> } | undefined;
+  /** The SHA-256 of the etcd archive or binary to switch to. */
+  readonly program?: string | undefined;
   /** If true, reboot the hosts instead of restarting only etcd. */
   readonly hosts?: boolean | undefined;
   readonly operation: Pick<AuditedOperation, 'step'>;
@@ -209,7 +201,8 @@ class Rollout {
       // Do not roll back if the agent is unreachable. It may already have the new spec, in which case the member would
       // start at the new address while the rolled-back state directory listed only the old one.
       const link = connections.links.find(({ nodeAddress }) => nodeAddress.name === members[0]!.node);
-      if (link === undefined || (await queryOptional(link, agentFeatureLevel)).kind === 'failed') throw error;
+      const response = link && (await queryOptional(link, ({ call }) => call('spec.get', {})));
+      if (response?.kind !== 'answered') throw error;
       await rollBackMemberUpdate(before, connections);
       await this.reload();
       // If this command is being resumed, the stored state still contains the rejected peer URL. Get the last working
@@ -249,22 +242,11 @@ class Rollout {
       observe: this.observe,
       clock: system.clock,
       stopsService: nodeAddresses.length < 3 || this.options.bypassed !== undefined,
-      program: program?.sha256,
+      program,
       waitForPort: () => waitForPort(nodeAddresses.find(({ name }) => name === member.node)!),
     };
     if (hosts === true) return rebootHost(cluster, options);
-    const level = await agentFeatureLevel(link).catch((error) =>
-      Promise.reject(toNodeFailure(link.nodeAddress, error)),
-    );
-    if (hasCapability(level, 'restartRollback'))
-      return restartMember({ ...options, repair: !member.healthy });
-    // Older agents need special handling. They start a stopped member automatically, so for a configuration change,
-    // request a restart only if the member is healthy. They also cannot roll back a failed switch to a different etcd
-    // binary, so the coordinator does that for them.
-    if (program === undefined) return member.healthy ? restartMember(options) : waitUntilServing(options);
-    return restartMember(options).catch((error: unknown) =>
-      revertBinary(error, { ...options, program: program.previous.get(member.node) }),
-    );
+    return restartMember({ ...options, repair: !member.healthy });
   }
 
   /**
@@ -335,22 +317,4 @@ class Rollout {
 function waitForPort({ address, clientPort }: NodeAddress): Promise<boolean> {
   const limits = { clock: system.clock, everyMs: 10, untilMs: system.clock.monotonicMs() + 1_000 };
   return observeUntil(() => etcdNetwork.acceptsConnections(address, clientPort, 1_000), Boolean, limits);
-}
-
-async function revertBinary(error: unknown, options: RestartMemberOptions): Promise<never> {
-  if (!(error instanceof Failure) || error.parts.exit === 'refused') throw error;
-  const { members } = await options.observe();
-  // Do not roll back if all other members run the new minor version. etcd may already have raised the cluster version,
-  // in which case the old binary could not rejoin.
-  const others = members.filter(({ node }) => node !== options.member.node);
-  if (
-    others.length > 0 &&
-    others.every(({ version }) => isMinorVersionChange({ etcd: version }, options.member.version))
-  )
-    throw error;
-  const result = await restartMember(options).then(
-    () => `${options.member.node} was rolled back to its previous etcd version`,
-    (second: Error) => `the rollback failed: ${second.message}`,
-  );
-  throw new RestartRejected({ ...error.parts, where: [...(error.parts.where ?? []), result] });
 }

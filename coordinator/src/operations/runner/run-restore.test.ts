@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { FakeCluster } from '../recovery/testing/fake-cluster.js';
 import { runRestore } from './run-restore.js';
 
-it('postpones routine work except during a prompt, despite an older agent and a host that is down', async () => {
+it('postpones routine work except during a prompt, despite an agent that fails and a host that is down', async () => {
   const { context, nodes } = await FakeCluster.create();
   let isPostponed = false;
   nodes[0].handlers['routine.postpone'] = ({ forMs }) => {

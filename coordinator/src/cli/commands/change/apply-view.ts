@@ -52,7 +52,6 @@ export function applyPreview(plan: ApplyPlan, observed: ApplyObservation, reques
     changeLines(plan.changes),
     formatNumberedSteps(describeApplySteps(plan, request)),
     ...observed.clientNotes,
-    ...(observed.revocationNotes ?? []),
     ...impactOf(plan, observed),
   ].join('\n');
 }
@@ -70,14 +69,10 @@ function impactOf(plan: ApplyPlan, { live, record }: ApplyObservation): string[]
   return [...reasons, ...quorumNotes(plan.voters, plan.restarts)];
 }
 
-function planNotes(
-  plan: ApplyPlan,
-  { reading, clientNotes, revocationNotes = [] }: ApplyObservation,
-): string[] {
+function planNotes(plan: ApplyPlan, { reading, clientNotes }: ApplyObservation): string[] {
   return [
     ...topologyWarnings(reading),
     ...clientNotes,
-    ...revocationNotes,
     ...(plan.kind === 'live' && plan.leaving.length > 0
       ? [`${plan.leaving.join(', ')} will be removed after the new nodes have joined`]
       : []),

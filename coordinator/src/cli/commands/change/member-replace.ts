@@ -2,7 +2,7 @@
 import { systemClock } from '@etcd-agent/platform';
 import { formatSlowness, type SlownessDiagnosis } from '@etcd-agent/protocol';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { editTopologyAdvice, refusalAdvice } from '../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -63,6 +63,7 @@ function plannedView(
   isRefused: boolean,
   notes: readonly string[],
 ): CommandView {
+  const isPaused = plan.guards.some(({ guard, ok }) => guard === 'notPaused' && !ok);
   return {
     document: { kind: 'MemberReplace', outcome: isRefused ? 'refused' : 'planned', node, ...plan },
     table: planText(plan),
@@ -70,18 +71,9 @@ function plannedView(
     notes: [
       ...notes,
       ...(isRefused ? [nextStep(refusalAdvice.memberUnhealthy({ node }).next)] : []),
-      ...plan.guards.flatMap(({ guard, ok }) => (ok ? [] : (automationAdvice(guard) ?? []))),
+      ...(isPaused ? [`to resume healing now: ${coordinator()} heal resume`] : []),
     ],
   };
-}
-
-/** Only an older agent refuses a request because of watch mode or the repair limit. */
-function automationAdvice(guard: string): string | undefined {
-  if (guard === 'notPaused') return `to resume healing now: ${coordinator()} heal resume`;
-  if (guard === 'mode') return editTopologyAdvice('set mode: heal under healing:');
-  return guard === 'notFlapping'
-    ? editTopologyAdvice('lower healing.hold or raise healing.repairsPerDayMax')
-    : undefined;
 }
 
 function warnings(node: string, preview: MemberReplaceResponse, slow: SlownessDiagnosis | null): string[] {

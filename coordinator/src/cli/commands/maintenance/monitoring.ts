@@ -24,7 +24,7 @@ export async function monitoringExportHandler(
 ): Promise<CommandView> {
   const outcome = await runChange(context, monitoringExportChange(context, dir, given));
   const { certificate, movedAside } = resultOfChange(outcome);
-  const { directory, cluster, nodes, levels, monitor, name, previous, options, unnamed } = outcome.observed;
+  const { directory, cluster, monitor, name, previous, options, unnamed, unreachable } = outcome.observed;
   const { serial, notAfter } = readCertificate(certificate);
   const actionOn = (existing: unknown): ExportFileAction =>
     monitor.isUsable ? 'unchanged' : existing === undefined ? 'created' : 'updated';
@@ -33,7 +33,6 @@ export async function monitoringExportHandler(
     { name: monitoringFileNames.key, action: actionOn(monitor.key) },
     ...outcome.plan.files,
   ].map(({ name: file, action }) => ({ path: join(directory, file), action }));
-  const unreachable = nodes.map((node) => node.name).filter((node) => !levels.has(node));
   const warnings = [
     ...files
       .filter(({ action }) => action === 'edited')

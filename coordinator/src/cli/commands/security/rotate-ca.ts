@@ -80,11 +80,7 @@ export async function rotateCaHandler(
     table: `${verbs[action]} CAs: ${authorities.join(', ')}${keptKeys.length > 0 ? `; keys NOT replaced on ${keptKeys.join(', ')}` : ''}`,
     notes: [
       ...(keptKeys.length > 0
-        ? [
-            nextStep(
-              `upgrade etcd-agent there, then: ${keptKeys.map((node) => `${coordinator()} certs revoke node/${node}`).join('; ')}`,
-            ),
-          ]
+        ? [nextStep(keptKeys.map((node) => `${coordinator()} certs revoke node/${node}`).join('; '))]
         : []),
       ...(record.stolen && authorities.every((name) => name === 'agent')
         ? [`the nodes keep their etcd keys; to replace them: ${coordinator()} certs revoke node/NODE`]
@@ -119,7 +115,7 @@ export async function rotateCaHandler(
   const shown = withUnmet(view, [
     ...(keptKeys.length > 0
       ? [
-          `a copy of the keys of ${keptKeys.join(', ')} still grants access, because earlier releases cannot replace them`,
+          `a copy of the keys of ${keptKeys.join(', ')} still grants access, because an earlier release began the rotation without replacing them`,
         ]
       : []),
     ...(action === 'abort' && behind.length > 0

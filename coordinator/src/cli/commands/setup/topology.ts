@@ -15,12 +15,16 @@ export async function topologyHandler({ stateDir }: CommandContext): Promise<Com
   const text = (await state.text('cluster.yaml'))!;
   return {
     document: { kind: 'Topology', topology: topologyDocument(text).toJS() as unknown },
-    // Earlier releases stored the line ends of the operator's file.
-    table: text.replace(/\r\n?/g, '\n').trimEnd(),
+    table: normalizeOldFormatLineEnds(text).trimEnd(),
     notes: [
       nextStep(
         `save the output as cluster.yaml, edit it, then ${coordinator()} apply -f cluster.yaml --converge`,
       ),
     ],
   };
+}
+
+/** Formats up to 8 stored the line ends of the operator's file. */
+function normalizeOldFormatLineEnds(text: string): string {
+  return text.replace(/\r\n?/g, '\n');
 }

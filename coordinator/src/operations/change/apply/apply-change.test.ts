@@ -285,24 +285,17 @@ describe('retirement', () => {
     expect(retired()).toEqual([]);
   });
 
-  it.each([
-    [{ level: 12 }, 'n2 is too old to retire'],
-    [{ isAgentUp: false }, 'n2 was not notified'],
-  ])(
-    'a node that misses its removal causes a warning, and retires before it is added again: %o',
-    async (change, warning) => {
-      const node = cluster.node('n2');
-      const { level } = node;
-      const show = vi.spyOn(cluster.context.terminal, 'show');
-      node.set(change);
-      await apply(withoutN2, { remove: ['n2'] });
-      expect(show).toHaveBeenCalledWith(expect.stringContaining(warning));
-      expect(retired()).toEqual([]);
-      node.set({ level, isAgentUp: true });
-      await apply(threeNodeTopology);
-      expect(retired()).toEqual(['n2']);
-    },
-  );
+  it('a node that misses its removal causes a warning, and retires before it is added again', async () => {
+    const node = cluster.node('n2');
+    const show = vi.spyOn(cluster.context.terminal, 'show');
+    node.isAgentUp = false;
+    await apply(withoutN2, { remove: ['n2'] });
+    expect(show).toHaveBeenCalledWith(expect.stringContaining('n2 was not notified'));
+    expect(retired()).toEqual([]);
+    node.isAgentUp = true;
+    await apply(threeNodeTopology);
+    expect(retired()).toEqual(['n2']);
+  });
 });
 
 it('a change that keeps an older Patroni from starting is refused, or with the override names its members', async () => {

@@ -72,7 +72,6 @@ import type { ApplyFacts, ApplyPlan, ApplyRequest, LiveApplyPlan } from './plan/
 import { describeApplySteps, planApply } from './plan/plan-apply.js';
 import { plaintextListenerWarnings } from './plan/plan-plaintext.js';
 import { refuseInspectedTopology, refuseTinyQuota } from './plan/refuse-changes.js';
-import { unreportedCertificateWarnings } from './revoke-removed-nodes.js';
 
 export interface ApplyObservation extends ApplyFacts {
   readonly cluster: Cluster;
@@ -84,8 +83,6 @@ export interface ApplyObservation extends ApplyFacts {
   readonly endpointUsers?: EndpointUsers | undefined;
   /** Messages listing the new endpoints and the clients that still use the old ones. */
   readonly clientNotes: readonly string[];
-  /** Warnings shown if some of a removed node's certificates cannot be revoked. */
-  readonly revocationNotes?: readonly string[];
   readonly uploads?: SecretObservation<UploadConfig> | undefined;
   readonly webhook?: SecretObservation<WebhookConfig> | undefined;
 }
@@ -398,11 +395,6 @@ async function observeApply(
     ],
     uploads: await observeSecret(uploadSecretHandler.secret, state, { target, file }, connections.links),
     webhook: await observeSecret(webhookSecretHandler.secret, state, { target, file }, connections.links),
-    revocationNotes: await unreportedCertificateWarnings(
-      state,
-      names.filter((node) => !targets.some(({ name }) => name === node)),
-      facts.levels,
-    ),
   };
 }
 

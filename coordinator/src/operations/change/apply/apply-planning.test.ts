@@ -199,8 +199,6 @@ it('a failed host is not bypassed during NOSPACE', async () => {
   loseHost('n2');
   cluster.raise('NOSPACE');
   await expect(plan(tuned)).rejects.toThrow('cannot be reconfigured');
-  cluster.node('n1').level = 7;
-  await expect(plan(tuned, { setsQuota: true })).rejects.toThrow('cannot be reconfigured');
 });
 
 it('a healthy member is neither removed nor revoked while another node has yet to join', async () => {
@@ -237,15 +235,6 @@ it('an http listener that is in use is closed only with --disconnect-clients', a
 it('an unreachable host is left out of a change only if quorum is lost', async () => {
   loseHost('n2');
   await expect(plan(tuned, { noRestart: true })).rejects.toThrow('n2');
-});
-
-it.each([
-  ['etcd options', withEtcd('options: { log-level: warn }')],
-  ['the maintenance section', `${base}maintenance: {}`],
-])('a topology with %s is refused if one agent is too old', async (_, text) => {
-  await plan(text);
-  cluster.node('n2').level = 1;
-  await expect(plan(text)).rejects.toMatchObject({ parts: { exit: 'refused' } });
 });
 
 it('a member restarts if its new settings were recorded but never reached its agent', async () => {

@@ -1,5 +1,3 @@
-/** Finds the applications that use an http client listener that the new topology closes. */
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { system } from '../../../base/system.js';
 import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import { type AgentConnections, combineNodeFailures } from '../../../cluster/link/connect.js';
@@ -19,13 +17,11 @@ export async function observePlaintextClients(
   if (closing.length === 0) return [];
   const sample = async () => {
     const { responded, unreachable } = await queryAgents({ links, failures: [] }, (link) =>
-      ignoreUnknownMethod(link.call('etcd.plaintextConnections', {})),
+      link.call('etcd.plaintextConnections', {}),
     );
     const missing = unreachable.filter(({ nodeAddress }) => closing.includes(nodeAddress.name));
     if (missing.length > 0) throw combineNodeFailures(missing);
-    return responded.flatMap(({ nodeAddress, value }) =>
-      value === undefined ? [] : [{ node: nodeAddress.name, ...value }],
-    );
+    return responded.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, ...value }));
   };
   const first = await sample();
   if (!first.some(({ incoming }) => incoming.some(({ isShared }) => isShared)))

@@ -1,7 +1,5 @@
-/** Notifies the agents of nodes that are no longer members, so that they stop etcd and leave the cluster alone. */
-import { hasCapability } from '@etcd-agent/protocol';
 import { type Warning, warning } from '../../../base/advice/warning.js';
-import { agentFeatureLevel, queryAgents, withAgents } from '../../../cluster/agents/query-agents.js';
+import { queryAgents, withAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -23,28 +21,15 @@ export async function retireNodes(
   const failures = connections.failures.filter(({ nodeAddress }) => enrolled.has(nodeAddress.name));
   const dialled = [...links, ...failures].map(({ nodeAddress }) => nodeAddress.name);
   const others = nodes.filter(({ name }) => enrolled.has(name) && !dialled.includes(name));
-  const { responded, unreachable } = await withAgents(cluster, others, (more) =>
-    queryAgents(
-      { links: [...links, ...more.links], failures: [...failures, ...more.failures] },
-      async (link) => {
-        if (!hasCapability(await agentFeatureLevel(link), 'retirement')) return 'tooOld';
-        await link.call('node.retire', { generation });
-        return 'retired';
-      },
+  const { unreachable } = await withAgents(cluster, others, (more) =>
+    queryAgents({ links: [...links, ...more.links], failures: [...failures, ...more.failures] }, (link) =>
+      link.call('node.retire', { generation }),
     ),
   );
-  const disable = 'systemctl disable --now etcd-agent etcd';
-  return [
-    ...responded
-      .filter(({ value }) => value === 'tooOld')
-      .map(({ nodeAddress: { name } }) =>
-        warning('harmless', `the agent on ${name} is too old to retire; run there: ${disable}`),
-      ),
-    ...unreachable.map(({ nodeAddress: { name }, failure }) =>
-      warning(
-        'unknown',
-        `${name} was not notified of its removal (${failure.parts.what}); if the host returns and etcd-agent status does not show it as retired, run there: ${disable}`,
-      ),
+  return unreachable.map(({ nodeAddress: { name }, failure }) =>
+    warning(
+      'unknown',
+      `${name} was not notified of its removal (${failure.parts.what}); if the host returns and etcd-agent status does not show it as retired, run there: systemctl disable --now etcd-agent etcd`,
     ),
-  ];
+  );
 }

@@ -1,8 +1,6 @@
 /** Revokes a node's certificates when the node is removed from the topology. */
 
-import { hasCapability } from '@etcd-agent/protocol';
 import type { OutputNote } from '../../../base/advice/next-step.js';
-import { type Warning, warning } from '../../../base/advice/warning.js';
 import { failedAgentNotes, withAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
@@ -12,29 +10,6 @@ import { scheduleRevocationRestart } from '../../../cluster/revocation/open-conn
 import { enforceRevocations, syncRevocations } from '../../../cluster/revocation/revocation.js';
 import { readLedger } from '../../../store/ca/ledger/ledger.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
-
-/**
- * Returns warnings about agents that are too old to report their certificates. The warnings are shown with the plan, so
- * that the operator can upgrade those agents first.
- */
-export async function unreportedCertificateWarnings(
-  state: StateDir,
-  dropped: readonly string[],
-  levels: ReadonlyMap<string, number>,
-): Promise<Warning[]> {
-  const ledger = await readLedger(state);
-  return dropped
-    .filter(
-      (node) =>
-        !hasCapability(levels.get(node) ?? Infinity, 'certificateReports') && !isNodeInLedger(ledger, node),
-    )
-    .map((node) =>
-      warning(
-        'existing',
-        `the agent's etcd certificate on ${node} cannot be revoked unless etcd-agent is upgraded there first`,
-      ),
-    );
-}
 
 /**
  * Records the certificates installed on the nodes being removed, so that they can be revoked afterward. Also queries

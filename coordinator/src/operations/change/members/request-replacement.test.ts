@@ -46,6 +46,7 @@ async function replace(responses: Parameters<typeof fakeLink>[1], unwanted: stri
         fakeLink(node, {
           'spec.apply': () => ({ changed: true }),
           'pki.revocations': () => ({ lists: { etcd: [], peer: [] } }),
+          'pki.installed': () => ({ certificates: null }),
           'heal.status': () => healStatusOf('n2'),
           'node.observe': () => ({ etcd: { kind: 'notRunning' } }) as never,
           'member.replace': ({ dryRun }) => response(!dryRun),

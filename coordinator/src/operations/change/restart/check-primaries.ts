@@ -1,6 +1,5 @@
 /** Finds the Patroni primaries on the hosts that `restart --reboot` will reboot. */
 import { isIP } from 'node:net';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { searchPatroni } from '../../../cluster/patroni/observe-patroni.js';
 import type { MaintenanceContext } from '../../../cluster/record/open-maintenance.js';
@@ -33,7 +32,7 @@ export async function observeReboots(
     links.map(
       async ({ nodeAddress, call }): Promise<RebootedHost> => ({
         nodeAddress,
-        report: await ignoreUnknownMethod(call('dns.resolve', { names })),
+        report: await call('dns.resolve', { names }),
       }),
     ),
   );

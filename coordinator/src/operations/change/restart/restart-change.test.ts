@@ -71,7 +71,7 @@ it.each<[string, string, Partial<RunningNode>, string]>([
     'cannot be restarted now',
   ],
   [
-    'an older agent has another minor version installed',
+    'another minor version is installed, and the pending changes are unknown',
     'n1',
     { installedVersion: '3.6.18', observation: { pendingRestart: undefined } },
     'cannot be restarted now',

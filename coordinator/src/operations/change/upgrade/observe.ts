@@ -1,7 +1,6 @@
 /** Collects the upgrade planner's input from every member and its agent. */
 
 import { stat } from 'node:fs/promises';
-import { join } from 'node:path';
 import {
   compareVersions,
   divergesWithAuth,
@@ -10,16 +9,11 @@ import {
   minorOf,
   parseEtcdVersion,
 } from '@etcd-agent/etcd';
-import { linuxFiles } from '@etcd-agent/platform';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { createTemporaryDirectory } from '../../../base/temporary-directories.js';
 import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js';
-import { requireCapability } from '../../../cluster/agents/plan/require-agents.js';
-import { agentFeatureLevels } from '../../../cluster/agents/query-agents.js';
 import { withAuthClient } from '../../../cluster/auth/auth-state.js';
 import { type AgentConnections, combineNodeFailures, runOnAllAgents } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
@@ -28,8 +22,6 @@ import type { MemberState } from '../../../cluster/members/plan/member-states.js
 import type { AdminCredentials } from '../../../cluster/members/probe-members.js';
 import { observePatroni } from '../../../cluster/patroni/observe-patroni.js';
 import { type MaintenanceContext, openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
-import { saveSnapshot } from '../../backup/snapshots/save-snapshot.js';
-import { readSnapshotBackend } from '../../backup/snapshots/snapshot-file.js';
 import { provideEtcdFile } from '../../install-etcd/etcd-source.js';
 import { stageEtcdOnNodes } from '../../install-etcd/install-on-nodes.js';
 import { refuseHiddenFiles } from '../../rolling/plan/check-restarts.js';
@@ -73,9 +65,6 @@ export async function readUpgradeFacts(
 ): Promise<UpgradeObservation> {
   const { cluster, record, credentials } = maintenance;
   if (connections.failures.length > 0) throw combineNodeFailures(connections.failures);
-  const levels = await agentFeatureLevels(connections);
-  // Older agents do not support the requests below.
-  requireCapability(levels, 'upgrades', 'an upgrade');
   const hidden = await runOnAllAgents(connections.links, async (link) => {
     const { node, waiting } = await link.call('node.observe', { etcd: 'leave' });
     return waiting.some(({ rule }) => rule === 'filesHidden') ? [node] : [];
@@ -93,8 +82,6 @@ export async function readUpgradeFacts(
     target,
     state,
     members,
-    agentLevels: levels,
-    options: cluster.topology.etcd.options ?? {},
     archivesLog: cluster.topology.snapshots?.continuous === true,
     quotaBytes: effectiveQuota(cluster.topology.etcd),
     authEnabled: needsAuth ? await withAuthClient(maintenance, (access) => access.isOn()) : undefined,
@@ -157,7 +144,7 @@ async function readMember(
 ): Promise<MemberUpgradeFacts> {
   const { node, endpoint, responds } = member;
   const isDown = !responds && (await isDownWithData(link));
-  const [disk, { etcd, installed }] = await Promise.all([
+  const [disk, { etcd }] = await Promise.all([
     responds || isDown ? link.call('etcd.upgradeFacts', {}) : undefined,
     link.call('install.look', {}),
   ]);
@@ -172,12 +159,11 @@ async function readMember(
   return {
     node,
     running,
-    program: installed?.sha256 ?? 'package',
     isDown,
     fileBytes: member.fileBytes ?? 0,
     freeBytes: disk?.freeBytes ?? 0,
     storedMembers: crossesVersion(running, to, '3.6.0')
-      ? await storedMembers(link, endpoint, credentials)
+      ? await storedMembers(link)
       : { kind: 'unknown', why: 'not requested' },
     v2Keys: served ?? disk?.v2Keys ?? null,
     v2Requests: disk?.v2Requests ?? null,
@@ -202,38 +188,12 @@ async function isDownWithData(link: NodeLink): Promise<boolean> {
  * Reads the member list from a member's database. This copy of the list may be out of date, because etcd 3.5 does not
  * rely on it.
  */
-async function storedMembers(
-  link: NodeLink,
-  endpoint: string,
-  credentials: AdminCredentials,
-): Promise<StoredMembers> {
+async function storedMembers(link: NodeLink): Promise<StoredMembers> {
   try {
-    const { members } =
-      (await ignoreUnknownMethod(link.call('etcd.storedMembers', {}))) ??
-      (await fromSnapshot(link.nodeAddress.name, endpoint, credentials));
+    const { members } = await link.call('etcd.storedMembers', {});
     return { kind: 'read', rows: members };
   } catch (error) {
     return { kind: 'unknown', why: (error as Error).message };
-  }
-}
-
-/** Reads the stored member list from a snapshot of the member's database. This is a fallback for older agents. */
-async function fromSnapshot(node: string, endpoint: string, credentials: AdminCredentials) {
-  const directory = createTemporaryDirectory('etcd-upgrade-');
-  try {
-    const { file } = await saveSnapshot({
-      node,
-      endpoint,
-      credentials,
-      directory,
-      nameOf: () => 'db',
-      onProgress: () => {},
-    });
-    return await readSnapshotBackend(file);
-  } finally {
-    // `removeTree` needs Linux, and this also runs on macOS.
-    for (const name of await linuxFiles.list(directory)) await linuxFiles.remove(join(directory, name));
-    await linuxFiles.removeIfEmpty(directory);
   }
 }
 

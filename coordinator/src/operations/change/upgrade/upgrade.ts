@@ -109,7 +109,7 @@ async function executeStep(
   step: UpgradeStep,
 ): Promise<unknown> {
   const { progress } = context;
-  const { connections, target, members } = observed;
+  const { connections, target } = observed;
   // Reload the cluster record, because earlier steps may have updated it.
   const maintenance = await openMaintenanceContext(context.stateDir);
   const { cluster, record } = maintenance;
@@ -145,9 +145,8 @@ async function executeStep(
         publishSpecs(cluster, { ...record, etcdVersion: target.version.text }, connections),
       );
     case 'start':
-    case 'restart': {
+    case 'restart':
       await operation.step('update the agents', () => publishSpecsToAll(cluster, record, connections));
-      const previousBinaries = new Map(members.map(({ node, program }) => [node, program]));
       return restartMembers(context, {
         maintenance,
         connections,
@@ -156,9 +155,7 @@ async function executeStep(
         repairs: step.kind === 'start' ? step.nodes : [],
         canary: step.canary,
         resume: () => resume,
-        program:
-          target.sha256 === undefined ? undefined : { sha256: target.sha256, previous: previousBinaries },
+        program: target.sha256,
       });
-    }
   }
 }

@@ -1,9 +1,7 @@
 /** Plans the one or two runs of `apply` that take a running cluster to the target topology. */
 
-import { hasCapability, type UploadConfig } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
-import { requiredCapabilities } from '../../../cluster/agents/plan/require-agents.js';
 import { recordWithoutNodes } from '../../../cluster/record/plan/record-nodes.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import type { Topology } from '../../../store/topology/read.js';
@@ -21,36 +19,8 @@ import { withoutNodes as withoutMembers } from '../../rolling/plan/next-member.j
 export function withUpdatedAgents(live: LiveClusterFacts, nodes: readonly string[]): LiveClusterFacts {
   return {
     ...live,
-    levels: new Map([...live.levels, ...nodes.map((node) => [node, Infinity] as const)]),
     unreachable: live.unreachable.filter(({ nodeAddress }) => !nodes.includes(nodeAddress.name)),
   };
-}
-
-/** Whether an agent can test the topology before it is upgraded. `level` is undefined if the agent is stopped. */
-export function canRehearse(
-  level: number | undefined,
-  target: Topology,
-  uploads: Uploads | undefined,
-): boolean {
-  const needed = requiredCapabilities(target).map(({ capability }) => capability);
-  needed.push('fullRehearsals');
-  if (uploads !== undefined && usesCredentialProcess(uploads)) needed.push('credentialProcess');
-  return level !== undefined && needed.every((capability) => hasCapability(level, capability));
-}
-
-interface Uploads {
-  /** Throws Failure if the credentials file was unusable. */
-  config(): Pick<UploadConfig, 'credentials'>;
-}
-
-function usesCredentialProcess(uploads: Uploads): boolean {
-  try {
-    return uploads.config().credentials.accessKeyId === undefined;
-  } catch (error) {
-    // The rehearsal reports the file.
-    if (error instanceof Failure) return false;
-    throw error;
-  }
 }
 
 /** Returns the facts as they will be after every member has switched to its installed etcd binary. */

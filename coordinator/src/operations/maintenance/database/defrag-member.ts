@@ -2,7 +2,7 @@
 
 import { defragMsMax, EtcdError } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
-import { dbLoadMsPerByte, formatBytes, ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { dbLoadMsPerByte, formatBytes } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { warningText } from '../../../base/advice/warning.js';
@@ -88,7 +88,6 @@ async function tryOffline(
   dryRun: boolean,
 ): Promise<{ readonly method: DefragMethod; readonly afterBytes?: number }> {
   const { member, state, links } = target;
-  const online = (why: string, hasAgent = true) => ({ method: { kind: 'online', why, hasAgent } }) as const;
   const agents = links.map(({ nodeAddress }) => nodeAddress.name);
   const required = requiredOnlineMethod(state, member, agents);
   if (required !== undefined) return { method: required };
@@ -97,14 +96,13 @@ async function tryOffline(
   const timeoutMs =
     checkMsMax + defragMsMax(member) + restartMsMax + (member.fileBytes ?? 0) * dbLoadMsPerByte;
   const response = await observeUntil(
-    () => ignoreUnknownMethod(link.call('defrag.offline', { by: operatorName(), dryRun }, timeoutMs)),
-    (each) => each?.kind !== 'declined' || !each.isTransient,
+    () => link.call('defrag.offline', { by: operatorName(), dryRun }, timeoutMs),
+    (each) => each.kind !== 'declined' || !each.isTransient,
     { clock: systemClock, everyMs: retryMs, untilMs: systemClock.monotonicMs() + settleMsMax },
   ).catch((error: unknown) => {
     throw toNodeFailure(link.nodeAddress, error);
   });
-  if (response === undefined) return online('its agent is too old', false);
-  if (response.kind === 'declined') return online(response.why);
+  if (response.kind === 'declined') return { method: { kind: 'online', why: response.why, hasAgent: true } };
   return {
     method: { kind: 'offline' },
     ...(response.kind === 'done' && { afterBytes: response.afterBytes }),

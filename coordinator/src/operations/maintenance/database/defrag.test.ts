@@ -4,6 +4,7 @@ import { beforeEach, expect, it } from 'vitest';
 import { type RunningCluster, runningCluster } from '../../../testing/running-cluster.js';
 import { brokenConnection, type RunningNode } from '../../../testing/running-node.js';
 import { defragChange } from './defrag.js';
+import { guardDefragMethod } from './plan/defrag-rules.js';
 
 let cluster: RunningCluster;
 /** The nodes whose agents tolerate an unresponsive etcd. */
@@ -90,14 +91,17 @@ it('if the agent cannot stop etcd, the member is not paused without --allow-down
   expect([...cluster.history, ...announced]).toEqual([]);
 });
 
-it('a member whose agent cannot check its database needs --force', async () => {
-  cluster.node('n1').fileBytes = 1e9;
-  cluster.node('n1').handlers['defrag.offline'] = () =>
-    Promise.reject<never>(new Fault('unknownMethod', 'defrag.offline'));
-  const { parts } = await defrag({ allowDowntime: true }).catch((error) => error);
-  expect(parts.next).toContain('--force');
-  await defrag({ force: true });
-  expect(cluster.history).toEqual(['defragment n1']);
+it('a member whose agent cannot check its database needs --force', () => {
+  const method = { kind: 'online', why: undefined, hasAgent: false } as const;
+  const guard = (force: boolean) =>
+    guardDefragMethod({ node: 'n1', version: '3.5.30' } as never, method, {
+      force,
+      allowDowntime: true,
+      endsOutage: false,
+    });
+  const parts = expect.objectContaining({ next: expect.stringContaining('--force') });
+  expect(() => guard(false)).toThrow(expect.objectContaining({ parts }));
+  expect(guard(true)).toContainEqual(expect.stringContaining('not checked for damage'));
 });
 
 it.each<[string, () => unknown, string]>([

@@ -4,8 +4,6 @@ import { join, resolve } from 'node:path';
 import { keyMatches, PkiError, readCertificate } from '@etcd-agent/pki';
 import { linuxFiles } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
-import { requireCapability } from '../../../cluster/agents/plan/require-agents.js';
-import { agentFeatureLevels } from '../../../cluster/agents/query-agents.js';
 import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import {
@@ -57,10 +55,7 @@ export function monitoringExportChange(
     excludesMaintenance: false,
     duringAdoption: 'refused',
     observe: (scope) => observe(scope, stateDir, typed, options),
-    plan: ({ levels, files, previous }) => {
-      requireCapability(levels, 'metrics', 'monitoring with Prometheus');
-      return planExportFiles(files, previous?.digests);
-    },
+    plan: ({ files, previous }) => planExportFiles(files, previous?.digests),
     outline: (_plan, { monitor, name }) => ({
       steps: [
         `write the monitoring files to ${directory}`,
@@ -106,9 +101,9 @@ async function observe(
   }
   const monitor = await readMonitorFiles(state, directory, name);
   const connections = await scope.agents(cluster, nodes);
-  const levels = await agentFeatureLevels(connections);
+  const unreachable = connections.failures.map(({ nodeAddress }) => nodeAddress.name);
   const unnamed = nodesWithoutServerName(connections.links);
-  return { directory, cluster, nodes, previous, options, name, existing, files, monitor, levels, unnamed };
+  return { directory, cluster, previous, options, name, existing, files, monitor, unnamed, unreachable };
 }
 
 async function write(

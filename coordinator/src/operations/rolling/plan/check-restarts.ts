@@ -5,7 +5,6 @@ import type { PendingRestart } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure, type Remedy } from '../../../base/failure.js';
-import { requireCapability } from '../../../cluster/agents/plan/require-agents.js';
 import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
 import type { ClusterState, MemberState } from '../../../cluster/members/plan/member-states.js';
 import { isMinorVersionChange } from '../../../cluster/specs/plan/pending-restart.js';
@@ -16,7 +15,6 @@ export interface RestartFacts {
   readonly state: ClusterState;
   /** Information from each agent that responded, keyed by node name. */
   readonly agents: ReadonlyMap<string, AgentRestartFacts>;
-  readonly levels: ReadonlyMap<string, number>;
   readonly unreachable: readonly FailedAgent[];
 }
 
@@ -32,7 +30,7 @@ export interface AgentRestartFacts {
   readonly hasHiddenFiles?: boolean;
   /** Whether the member may still serve a revoked certificate on an open connection. */
   readonly hasRevokedConnections?: boolean;
-  /** The changes that are waiting for a restart. Undefined if etcd is not running or the agent does not report them. */
+  /** The changes that are waiting for a restart. Undefined if etcd is not running or the agent cannot determine them. */
   readonly pending: PendingRestart | undefined;
   /**
    * The installed etcd version, which takes effect at the next restart. Set only if it might differ from the running
@@ -58,7 +56,7 @@ interface Restarts {
  * The cluster health check is skipped if only such members are being restarted, so that it never blocks a repair.
  */
 export function checkRestartSafety(
-  { state, agents, levels, unreachable }: RestartFacts,
+  { state, agents, unreachable }: RestartFacts,
   { nodes, changed = [], quotaBytes, what }: Restarts,
 ): string[] {
   const refuse = (where: readonly string[], advice: Remedy) => {
@@ -79,8 +77,6 @@ export function checkRestartSafety(
       others.members.some(({ node }) => node === nodeAddress.name),
     );
     if (missing !== undefined) throw missing.failure;
-    if (state.members.length < 3)
-      requireCapability(levels, 'smallClusterRestarts', 'restarting a cluster with fewer than three members');
   }
   refuseHiddenFiles(
     nodes.filter((node) => agents.get(node)?.hasHiddenFiles),

@@ -64,13 +64,6 @@ it('refuses to rotate even the agent CA alone while an agent is unreachable', as
 
 it.each<[string, string, (world: CertifiedCluster) => unknown]>([
   [
-    'an agent is too old',
-    'newer etcd-agent on n1',
-    ({ nodes }) => {
-      nodes[1].handlers['agent.level'] = undefined;
-    },
-  ],
-  [
     'a member is down',
     'cannot be restarted',
     ({ nodes }) => {

@@ -1,12 +1,10 @@
 /** Implements `coordinator certs rotate-ca`, including `--finish` and `--abort`. */
 import { chainToRoot, isIssuedBy, readCertificate } from '@etcd-agent/pki';
 import { ignoreErrors } from '@etcd-agent/platform';
-import { hasCapability } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { requireCapability } from '../../../cluster/agents/plan/require-agents.js';
 import { withAgents } from '../../../cluster/agents/query-agents.js';
 import { type AgentConnections, combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -79,7 +77,7 @@ const actions = {
 interface Rotated {
   /** The applications that need new certificate files. */
   readonly behind: readonly IssuedCertificate[];
-  /** The nodes whose keys `--stolen` did not replace. */
+  /** See `oldFormatKeptKeys`. */
   readonly keptKeys: readonly string[];
 }
 
@@ -127,7 +125,6 @@ export class CaRotationChange implements Change<Observed, Plan, Rotated> {
       maintenance: { cluster, nodeAddresses },
     } = observed;
     refuseAdoptedRotation(cluster.topology, rotatedAuthorities(plan.record));
-    requireCapability(restarts.levels, 'caRotation', 'a CA rotation');
     // Check member health when starting a rotation, but not when resuming one. An interruption can leave a member
     // unhealthy until the remaining certificates are installed.
     if (stored === undefined && plan.stages.some((stage) => stageRestartsMembers(plan.record, stage)))
@@ -164,16 +161,13 @@ export class CaRotationChange implements Change<Observed, Plan, Rotated> {
 
   async rehearse(
     { record, stages, warnings }: Plan,
-    { maintenance: { cluster }, connections, connected, monitors, restarts }: Observed,
+    { maintenance: { cluster }, connections, connected, monitors }: Observed,
   ): Promise<Warning[]> {
     this.rehearsed = await prepareRotationStage(
       { context: this.context, cluster, connections, record },
       stages[0]!,
     );
     const showsClients = this.request.action !== 'rotate' && connected.length > 0;
-    const older = [...restarts.levels].filter(
-      ([, level]) => record.stolen && !hasCapability(level, 'keyReplacement'),
-    );
     return [
       ...warnings,
       ...this.rehearsed.warnings,
@@ -185,9 +179,6 @@ export class CaRotationChange implements Change<Observed, Plan, Rotated> {
             ),
           ]
         : []),
-      ...older.map(([node]) =>
-        warning('emergency', `${node} will keep its keys unless etcd-agent is upgraded there first`),
-      ),
       ...rejectedMonitorCertificates({ record, stages }, monitors).map(({ label }) =>
         warning(
           'requested',
@@ -241,9 +232,7 @@ export class CaRotationChange implements Change<Observed, Plan, Rotated> {
     }
     return {
       behind: record.former.etcd === undefined ? [] : await this.applicationsBehind(cluster),
-      keptKeys: nodeAddresses
-        .map(({ name }) => name)
-        .filter((name) => record.stolen && !rekeyed.includes(name)),
+      keptKeys: record.stolen ? oldFormatKeptKeys(nodeAddresses, rekeyed) : [],
     };
   }
 
@@ -262,6 +251,14 @@ export class CaRotationChange implements Change<Observed, Plan, Rotated> {
       (each) => !isCurrent(each),
     );
   }
+}
+
+/**
+ * Returns the nodes whose keys `--stolen` has not replaced. There are none, unless an earlier release ran the `issuing`
+ * stage: formats before 13 have no `rekeyed`, and formats 13 to 16 omit the nodes whose agents could not replace keys.
+ */
+function oldFormatKeptKeys(nodes: Cluster['nodeAddresses'], rekeyed: readonly string[]): string[] {
+  return nodes.map(({ name }) => name).filter((name) => !rekeyed.includes(name));
 }
 
 async function withRollbackAdvice(error: unknown, cluster: Cluster): Promise<unknown> {

@@ -173,14 +173,6 @@ it("after a compromise, a node's keys are replaced once, and the stage fails unt
   expect(node.certificates).toEqual(certificates);
 });
 
-it('after a compromise, a node with an older agent is neither revoked nor recorded as having new keys', async () => {
-  const { runStage, node, state } = await setUp(['peer'], true);
-  node.handlers['agent.level'] = () => ({ level: 12 });
-  await runStage('issuing');
-  expect((await readRotation(state))!.rekeyed).toBeUndefined();
-  expect(node.revoked.peer).not.toContain(serialsOf(node.initial.certificates.peer)[0]);
-});
-
 it('after a compromise, the members restart even if their trusted roots are unchanged', async () => {
   const { runStage, node, state, record, trustAtRestart } = await setUp(['peer'], true);
   await state.writeJson({ ...record, unwanted: ['n1', 'n2'] }, 'bootstrap.json');

@@ -7,7 +7,7 @@ import type { PhaseReporter } from '../../../base/progress.js';
 import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
 import { failedAgentNotes } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
-import { combineNodeFailures, runOnAllAgents } from '../../../cluster/link/connect.js';
+import { combineNodeFailures } from '../../../cluster/link/connect.js';
 import { requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { MaintenanceContext } from '../../../cluster/record/open-maintenance.js';
@@ -27,7 +27,6 @@ import { restartMembers } from '../../rolling/restart-members.js';
 import type { AuditedSteps } from '../../runner/change.js';
 import { installCertificatesSequentially } from '../certificates/install-certificates.js';
 import {
-  canReplaceKeys,
   type IssuedNodeCertificates,
   issueCertificatesForNodes,
   issueMissingCertificates,
@@ -164,13 +163,9 @@ async function draftStage(
   return { draft: next.state, issued: await members, rekeying, warnings: [] };
 }
 
-/** An older agent keeps its keys, because dropping a compromised CA must not wait for an upgrade. */
 async function nodesToRekey({ cluster, connections: { links } }: RotationStageContext): Promise<string[]> {
   const rekeyed = (await readRotation(cluster.state))?.rekeyed ?? [];
-  const areCapable = await runOnAllAgents(links, canReplaceKeys);
-  return links
-    .map(({ nodeAddress }) => nodeAddress.name)
-    .filter((name, at) => areCapable[at] && !rekeyed.includes(name));
+  return links.map(({ nodeAddress }) => nodeAddress.name).filter((name) => !rekeyed.includes(name));
 }
 
 async function issueForMembers(

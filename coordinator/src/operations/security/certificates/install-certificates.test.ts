@@ -3,11 +3,7 @@ import { Failure } from '../../../base/failure.js';
 import { readLedger, updateLedger } from '../../../store/ca/ledger/ledger.js';
 import { certifiedCluster } from '../../../testing/certified-cluster.js';
 import { failingCall } from '../../../testing/fake-node.js';
-import {
-  installBootstrapCertificates,
-  installCertificatesSequentially,
-  rehearseAndInstallCertificates,
-} from './install-certificates.js';
+import { installBootstrapCertificates, rehearseAndInstallCertificates } from './install-certificates.js';
 
 async function setUp() {
   const world = await certifiedCluster();
@@ -60,13 +56,3 @@ it.each([0, 3])(
     expect((await readLedger(state)).certificates).toHaveLength(6);
   },
 );
-
-it('installs on an older agent that cannot roll back', async () => {
-  const { state, nodes, issued, links, updated } = await setUp();
-  nodes[1].handlers['pki.replace'] = undefined;
-  nodes[1].handlers['pki.install'] = (certificates) => {
-    nodes[1].certificates = certificates;
-  };
-  await installCertificatesSequentially(state, [issued[1]!], links);
-  expect(updated()).toEqual([false, true, false]);
-});

@@ -1,6 +1,5 @@
 /** Tests certificates and installs them on the nodes. */
 
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';
@@ -82,9 +81,11 @@ async function install(
   rollBack: boolean,
   later: readonly IssuedNodeCertificates[],
 ): Promise<void> {
-  const problem = await replace(link, certificates, rollBack).catch((error: unknown) => {
-    throw toNodeFailure(nodeAddress, error);
-  });
+  const { problem } = await link
+    .call('pki.replace', { certificates, rollBack }, installMsMax)
+    .catch((error: unknown) => {
+      throw toNodeFailure(nodeAddress, error);
+    });
   if (problem !== null)
     throw new Failure({
       exit: 'degraded',
@@ -92,16 +93,4 @@ async function install(
       where: [problem],
       ...refusalAdvice.onlyWhenHealthy(),
     });
-}
-
-async function replace(
-  link: NodeLink,
-  certificates: IssuedNodeCertificates['certificates'],
-  rollBack: boolean,
-): Promise<string | null> {
-  const result = await ignoreUnknownMethod(
-    link.call('pki.replace', { certificates, rollBack }, installMsMax),
-  );
-  if (result === undefined) await link.call('pki.install', certificates, installMsMax);
-  return result?.problem ?? null;
 }

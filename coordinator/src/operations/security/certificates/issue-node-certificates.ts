@@ -5,9 +5,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isIssuedBy, readCertificate } from '@etcd-agent/pki';
 import type { AgentMethods, RpcParams, RpcResult } from '@etcd-agent/protocol';
-import { hasCapability, ignoreUnknownMethod } from '@etcd-agent/protocol';
 import type { PhaseReporter } from '../../../base/progress.js';
-import { agentFeatureLevel } from '../../../cluster/agents/query-agents.js';
 import { toNodeFailure } from '../../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -37,7 +35,7 @@ const keysMsMax = 180_000;
 /** A node's certificates, issued but not yet installed. */
 export interface IssuedNodeCertificates {
   readonly nodeAddress: NodeAddress;
-  readonly certificates: RpcParams<AgentMethods, 'pki.install'>;
+  readonly certificates: RpcParams<AgentMethods, 'pki.replace'>['certificates'];
   /** Set if the server certificate is the one that the node had when it was adopted. */
   readonly keepsServer?: boolean;
 }
@@ -45,7 +43,7 @@ export interface IssuedNodeCertificates {
 interface IssueOptions {
   /** Overrides which existing certificates of an adopted node are returned instead of new ones. */
   readonly keep?: RetainedCertificateChains;
-  /** Replaces the nodes' keys. Requires the capability `keyReplacement`. */
+  /** Replaces the nodes' keys. */
   readonly newKeys?: true;
 }
 
@@ -80,7 +78,7 @@ export async function issueCertificatesForNodes(
         ...(newKeys && { newKeys }),
       };
       let first = await link.call('pki.request', params, keysMsMax);
-      if ((await hasRevokedKey(state, nodeAddress.name, first)) && (await canReplaceKeys(link))) {
+      if (await hasRevokedKey(state, nodeAddress.name, first)) {
         params = { ...params, newKeys: true };
         first = await link.call('pki.request', params, keysMsMax);
       }
@@ -139,10 +137,6 @@ export async function issueCertificatesForNodes(
   const own = { authorities: [], operator: !isKnown, coordinator: false };
   await settleCertificateRequests<unknown>([renewLocalCertificates({ state, topology }, own, now), ...nodes]);
   return Promise.all(nodes);
-}
-
-export async function canReplaceKeys(link: NodeLink): Promise<boolean> {
-  return hasCapability(await agentFeatureLevel(link), 'keyReplacement');
 }
 
 /** A node that returns after its removal still has its revoked keys. Certifying them would restore access for any copy. */
@@ -222,12 +216,12 @@ export async function issueMissingCertificates(
   return (await settleCertificateRequests(perNode)).flat();
 }
 
-/** Returns the node's installed certificates, or undefined if there are none or the agent is too old to report them. */
+/** Returns the node's installed certificates, or undefined if there are none. */
 export async function readInstalledCertificates(
   link: NodeLink,
 ): Promise<IssuedNodeCertificates['certificates'] | undefined> {
   try {
-    return (await ignoreUnknownMethod(link.call('pki.installed', {})))?.certificates ?? undefined;
+    return (await link.call('pki.installed', {})).certificates ?? undefined;
   } catch (error) {
     throw toNodeFailure(link.nodeAddress, error);
   }

@@ -1,6 +1,5 @@
 /** Tests new certificates with real TLS handshakes on the nodes before the certificates are installed. */
 import { mutualTlsRequestError } from '@etcd-agent/platform';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { FailedAgent } from '../../../cluster/agents/query-agents.js';
@@ -55,21 +54,18 @@ export async function rehearseCertificatesOnNodes(
         certificates,
         nodeAddress: { name, address },
       } = nodes.get(link)!;
-      const result = await ignoreUnknownMethod(
-        link.call('pki.rehearse', { certificates, trusts, running, address }, responseMsMax),
+      const result = await link.call(
+        'pki.rehearse',
+        { certificates, trusts, running, address },
+        responseMsMax,
       );
-      if (result?.kind === 'failed')
+      if (result.kind === 'failed')
         throw chainRejectedFailure([
           ...result.problems.map((problem) => `${name}: ${problem}`),
           ...userSuppliedCaProblems(topology),
         ]);
-      if (result?.kind === 'served') return [];
-      return [
-        warning(
-          'unknown',
-          `the certificates were not tested with etcd on ${name}: ${result?.why ?? 'the agent is too old'}`,
-        ),
-      ];
+      if (result.kind === 'served') return [];
+      return [warning('unknown', `the certificates were not tested with etcd on ${name}: ${result.why}`)];
     },
   );
   return { warnings: responded.flatMap(({ value }) => value), rejected: unreachable };

@@ -49,11 +49,6 @@ export function nodeCertificateFacts(
   };
 }
 
-/** Whether the agent supports certificate renewal and identifies other agents by public key. */
-export function supportsKeyPinning(certificates: Views): boolean {
-  return certificates.some(({ notBefore }) => notBefore !== undefined);
-}
-
 type Renewing = Promise<AgentResponses<readonly CertificateRow[]>>;
 
 /**

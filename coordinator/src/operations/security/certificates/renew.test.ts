@@ -64,17 +64,14 @@ it('skips a member that fails the rehearsal, and keeps all agent certificates wh
   expect(renewed()).toEqual({ members: ['n1'], agents: [] });
 });
 
-it('renews nothing on a node that has no etcd certificate while another agent cannot pin keys', async () => {
+it('renews only the agent certificate of a node that has no etcd certificate', async () => {
   const { renew, renewed, nodes } = await setUp();
   nodes[0].observation = reporting({
     agent: nodes[0].identity.certificate,
     peer: nodes[0].certificates.peer,
   });
-  nodes[2].observation = {
-    certificates: [{ ...nodes[2].observation.certificates![0]!, notBefore: undefined }],
-  };
   await renew('n0');
-  expect(renewed()).toEqual({ members: [], agents: [] });
+  expect(renewed()).toEqual({ members: [], agents: ['n0'] });
 });
 
 it.each<[string, string, (world: Awaited<ReturnType<typeof setUp>>) => unknown]>([

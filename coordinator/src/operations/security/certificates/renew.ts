@@ -41,12 +41,7 @@ import {
   renewLocalCertificates,
   storeRenewedOperatorCertificate,
 } from './renew-local.js';
-import {
-  nodeCertificateFacts,
-  renewAgentCertificates,
-  restrictToNodes,
-  supportsKeyPinning,
-} from './renew-nodes.js';
+import { nodeCertificateFacts, renewAgentCertificates, restrictToNodes } from './renew-nodes.js';
 
 export interface CertificateRenewalResult {
   readonly certificates: readonly CertificateRow[];
@@ -123,7 +118,6 @@ export class RenewCertificatesChange implements Change<Observed, RenewPlan, Cert
     );
     const adopted = await readAdoptedPki(state);
     const unnamed = (await hasMonitorCertificates(state)) ? nodesWithoutServerName(connections.links) : [];
-    const older = responded.filter(({ value }) => !supportsKeyPinning(value.certificates));
     return {
       ...own,
       cluster,
@@ -138,7 +132,7 @@ export class RenewCertificatesChange implements Change<Observed, RenewPlan, Cert
       })),
       removed: record?.unwanted ?? [],
       isBootstrapped: record?.completedAt !== undefined,
-      unready: [...unreachable, ...older].map(({ nodeAddress }) => nodeAddress.name),
+      unready: unreachable.map(({ nodeAddress }) => nodeAddress.name),
     };
   }
 

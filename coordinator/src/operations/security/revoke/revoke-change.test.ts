@@ -4,7 +4,6 @@ import {
   nodesWithRevokedConnections,
   recordClosedConnections,
 } from '../../../cluster/revocation/open-connections.js';
-import { appendAuditEntry } from '../../../store/audit/audit.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { localSigner } from '../../../store/ca/issue.js';
 import {
@@ -90,14 +89,6 @@ it.each<[string, string, (world: CertifiedCluster, certificate: string) => Promi
     'etcd ignores client certificates',
     'no effect',
     ({ state }) => state.write(`${threeNodeTopology}etcd: { clientCertificates: ignore }`, 'cluster.yaml'),
-  ],
-  [
-    'an older agent could receive an incomplete list',
-    'newer etcd-agent on n1:',
-    ({ state, nodes }) => {
-      nodes[1].handlers['pki.revocations'] = undefined;
-      return appendAuditEntry(state, { action: 'state import', outcome: 'ok' });
-    },
   ],
 ])('revokes nothing if %s', async (_, message, arrange) => {
   const world = await setUp();

@@ -1,7 +1,6 @@
 /** Implements `coordinator certs revoke`. */
 
 import { readCertificate, serialsOf } from '@etcd-agent/pki';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -21,7 +20,6 @@ import {
   runsWithoutCrls,
   syncRevocations,
 } from '../../../cluster/revocation/revocation.js';
-import { crlSigningBlocker } from '../../../cluster/revocation/signed-crls.js';
 import { describeRevocationRestart } from '../../../cluster/specs/plan/pending-restart.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { readIssuedCertificates } from '../../../store/ca/ledger/issued-certificates.js';
@@ -114,13 +112,6 @@ async function observe(scope: ResourceScope, cluster: Cluster, target: RevokeTar
   // Also send the revocation lists to removed nodes, because `member replace` can add them back to the cluster.
   const connections = ignoreRemovedNodeFailures(await scope.agents(cluster, nodeAddresses), record);
   const nodes = nodeAddresses.map(({ name }) => name).filter((name) => !record.unwanted.includes(name));
-  const responded = await collectAnswers(connections.links, 'the revocation lists', (link) =>
-    ignoreUnknownMethod(link.call('pki.revocations', {})),
-  );
-  const older = nodes.filter((node) =>
-    responded.some(({ nodeAddress, value }) => nodeAddress.name === node && value === undefined),
-  );
-  const why = older.length === 0 ? undefined : await crlSigningBlocker(state);
   return {
     cluster,
     connections,
@@ -129,7 +120,6 @@ async function observe(scope: ResourceScope, cluster: Cluster, target: RevokeTar
       nodes: await nodesWithRevokedConnections(state),
       serials: await serialsWithScheduledRestart(state),
     },
-    outdated: why === undefined ? undefined : { nodes: older, why },
     applications: [
       ...(await observeApplications(state)),
       ...(await readMonitorCertificates(state, new Date())).map(({ label: name, serial, isRevoked }) => ({

@@ -41,13 +41,6 @@ it.each<[string, string, (world: CertifiedCluster) => unknown]>([
     },
   ],
   [
-    'the agent is too old',
-    'newer etcd-agent',
-    ({ nodes }) => {
-      nodes[0].handlers['agent.level'] = () => ({ level: 12 });
-    },
-  ],
-  [
     'a CA rotation was interrupted',
     'unfinished',
     ({ state }) => saveRotation(state, { startedAt: new Date().toISOString(), former: {}, stage: 'issuing' }),

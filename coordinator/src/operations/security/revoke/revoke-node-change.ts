@@ -2,12 +2,7 @@
 
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
-import { collectAnswers } from '../../../cluster/agents/optional-query.js';
-import {
-  agentFeatureLevel,
-  type FailedAgent,
-  ignoreRemovedNodeFailures,
-} from '../../../cluster/agents/query-agents.js';
+import { type FailedAgent, ignoreRemovedNodeFailures } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { desiredNodes, requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { type Cluster, nodeAddressOf, openCluster } from '../../../cluster/record/open-cluster.js';
@@ -59,17 +54,11 @@ export function revokeNodeChange(
       nodeAddressOf(cluster, node, 'certs revoke node/');
       const record = await requireBootstrappedRecord(cluster);
       const connections = ignoreRemovedNodeFailures(await scope.agents(cluster, nodeAddresses), record);
-      // A compromised node must not be able to prevent its revocation.
-      const [answer] = await collectAnswers(
-        restrictToNodes(connections, [node]).links,
-        'the feature level',
-        agentFeatureLevel,
-      );
       return {
         cluster,
         record,
         connections,
-        level: answer?.value,
+        isReachable: connections.links.some(({ nodeAddress }) => nodeAddress.name === node),
         rotation: await readRotation(state),
         ledger: await readLedger(state),
         members: desiredNodes(nodeAddresses, record).map(({ name }) => name),

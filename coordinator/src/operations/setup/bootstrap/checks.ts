@@ -5,8 +5,7 @@ import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js';
-import { requireCapability, requireLogReplaySupport } from '../../../cluster/agents/plan/require-agents.js';
-import { agentFeatureLevels } from '../../../cluster/agents/query-agents.js';
+import { requireLogReplaySupport } from '../../../cluster/agents/plan/require-agents.js';
 import { evaluatePreflight } from '../../../cluster/preflight/evaluate.js';
 import type { PreflightFinding } from '../../../cluster/preflight/findings.js';
 import { runPreflight } from '../../../cluster/preflight/run.js';
@@ -73,14 +72,8 @@ export class BootstrapChecks {
 
   /** An unusable file stops a new cluster, but not a rebuild or a change to a running cluster. */
   private async webhook(observed: BootstrapObservation): Promise<Warning[]> {
-    const { cluster, links } = observed;
-    const settings = webhookSecret.settingsOf(cluster.topology);
+    const settings = webhookSecret.settingsOf(observed.cluster.topology);
     if (settings === undefined) return [];
-    requireCapability(
-      await agentFeatureLevels({ links: links.all, failures: [] }),
-      'webhook',
-      'the webhook section',
-    );
     try {
       await readWebhookConfig(settings);
       return [];
@@ -109,8 +102,6 @@ export class BootstrapChecks {
         !this.uploaders.has(nodeAddress.name) && (!hasClients || hello.generation === 0),
     );
     for (const { nodeAddress } of untested) this.uploaders.add(nodeAddress.name);
-    // Older agents would reject their spec, so this is never just a warning.
-    requireCapability(await agentFeatureLevels({ links: untested, failures: [] }), 'uploads', 'snapshots.s3');
     try {
       const config = await readUploadConfig(state, settings);
       if (untested.length === 0) return [];

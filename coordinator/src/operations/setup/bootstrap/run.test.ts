@@ -37,7 +37,10 @@ beforeEach(async () => {
     };
     node.handlers = {
       'etcd.quarantine': ({ bootstrapId }) => log(bootstrapId === ownIncarnationId ? 'quarantine' : 'reject'),
-      'pki.replace': () => log('certify'),
+      'pki.replace': () => {
+        log('certify');
+        return { problem: null };
+      },
       'etcd.start': ({ bootstrapId }) =>
         log(bootstrapId === (node.spec?.cluster.bootstrapId ?? ownIncarnationId) ? 'start' : 'reject'),
     };

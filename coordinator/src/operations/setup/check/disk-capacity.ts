@@ -1,22 +1,16 @@
 /** Compares each file system with what the topology needs once the database has reached its quota. */
 import { effectiveQuota } from '@etcd-agent/etcd';
-import {
-  etcdReserveBytes,
-  formatBytes,
-  ignoreUnknownMethod,
-  snapshotReserveBytes,
-} from '@etcd-agent/protocol';
+import { etcdReserveBytes, formatBytes, snapshotReserveBytes } from '@etcd-agent/protocol';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { type PreflightFinding, preflightFinding } from '../../../cluster/preflight/findings.js';
 import type { Topology } from '../../../store/topology/read.js';
 
-/** Returns no finding if the agent is too old to report its file systems. */
 export async function checkDiskCapacity(
   { nodeAddress, call }: NodeLink,
   { etcd, snapshots }: Pick<Topology, 'etcd' | 'snapshots'>,
 ): Promise<PreflightFinding[]> {
   const request = { dataDir: nodeAddress.dataDir, ...(snapshots?.dir && { snapshotDir: snapshots.dir }) };
-  const { fileSystems = [] } = (await ignoreUnknownMethod(call('disk.capacity', request))) ?? {};
+  const { fileSystems } = await call('disk.capacity', request);
   const quota = effectiveQuota(etcd);
   return fileSystems.flatMap(({ path, hasData, hasSnapshots, availableBytes }) => {
     const policy = hasSnapshots ? snapshots : undefined;

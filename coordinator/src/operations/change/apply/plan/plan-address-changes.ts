@@ -9,7 +9,6 @@ import {
   rerunCommandWithoutDryRun,
 } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireCapability } from '../../../../cluster/agents/plan/require-agents.js';
 import type { ClusterState } from '../../../../cluster/members/plan/member-states.js';
 import { findMemberEntry } from '../../../../cluster/members/plan/member-states.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
@@ -39,7 +38,7 @@ export function planAddressChanges(
   record: ClusterRecord,
   live: LiveClusterFacts,
 ): Moves {
-  const { state, agents, absent, unreachable, levels } = live;
+  const { state, agents, absent, unreachable } = live;
   const all = addressMovesOf(cluster.nodeAddresses, nodeAddressesOf(target));
 
   const hasQuorum = state.members.some(({ healthy }) => healthy);
@@ -82,8 +81,6 @@ export function planAddressChanges(
       ].join('\n'),
     });
   }
-  if (movesWal) requireCapability(levels, 'walDir', 'walDir');
-  if (moving.length > 0) requireCapability(levels, 'addressChanges', 'changing addresses or ports');
   const learner = [...moving, ...rebuilt].find(
     ({ before }) => findMemberEntry(before, state.listed)?.role === 'learner',
   )?.before.name;

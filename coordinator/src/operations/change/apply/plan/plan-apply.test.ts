@@ -1,6 +1,5 @@
 import type { Member, MemberId } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
-import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 import type { MemberState } from '../../../../cluster/members/plan/member-states.js';
@@ -30,7 +29,6 @@ interface Situation extends Partial<ApplyRequest> {
   readonly learner?: string;
   /** A node that is missing from etcd's member list. */
   readonly unlisted?: string;
-  readonly level?: number;
   readonly member?: Partial<MemberState>;
   readonly agent?: Partial<AgentRestartFacts>;
   readonly record?: Partial<ClusterRecord>;
@@ -40,17 +38,7 @@ interface Situation extends Partial<ApplyRequest> {
 function plan(
   topology: Topology,
   target: Topology,
-  {
-    down = [],
-    lostSpec = [],
-    learner,
-    unlisted,
-    level = 3,
-    member,
-    agent,
-    record,
-    ...request
-  }: Situation = {},
+  { down = [], lostSpec = [], learner, unlisted, member, agent, record, ...request }: Situation = {},
 ) {
   const nodeAddresses = nodeAddressesOf(topology);
   const members = nodeAddresses.map(({ name: node, clientURL: endpoint }, at) => {
@@ -93,7 +81,6 @@ function plan(
   const live = {
     state: { members, listed: listed.filter(({ name }) => name !== unlisted), alarms: [] },
     agents,
-    levels: new Map([['n0', level]]),
     unreachable: [],
     absent: [],
     lostSpec,
@@ -186,12 +173,6 @@ it('no member is removed if a later removal in the plan would be refused', () =>
     exit: 'refused',
     what: expect.stringContaining('removing n4'),
   });
-});
-
-it('a plan that needs newer agents is refused', () => {
-  const refusal = { exit: 'refused', what: expect.stringMatching(/ n0\b/), ...refusalAdvice.agentsTooOld() };
-  expect(plan(three, topologyOf(1), { remove: ['n1', 'n2'], level: 2 })).toMatchObject(refusal);
-  expect(plan(three, topologyOf(3, 'clientPort: 2479'), { level: 1 })).toMatchObject(refusal);
 });
 
 it('the address of a member that is down can be changed for a voter, but not for a learner', () => {

@@ -1,16 +1,12 @@
 /** Validates an edited topology and plans how to apply it. Throws Failure if any part of the change cannot be applied. */
 
 import { checkCompactionSettings, effectiveQuota, parseEtcdVersion } from '@etcd-agent/etcd';
-import { formatDuration, hasCapability } from '@etcd-agent/protocol';
+import { formatDuration } from '@etcd-agent/protocol';
 import { suggestedApplyCommand } from '../../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { shellQuote } from '../../../../base/advice/shell-quote.js';
 import { Failure } from '../../../../base/failure.js';
-import {
-  requireCapability,
-  requireLogReplaySupport,
-  requireTopologySupport,
-} from '../../../../cluster/agents/plan/require-agents.js';
+import { requireLogReplaySupport } from '../../../../cluster/agents/plan/require-agents.js';
 import { hasNoSpaceAlarm } from '../../../../cluster/members/plan/member-states.js';
 import { describeRevocationRestart } from '../../../../cluster/specs/plan/pending-restart.js';
 import { isSameEtcdTuning, nodeEtcdTuning } from '../../../../cluster/specs/plan/tuning.js';
@@ -65,7 +61,6 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const changes = diffTopologiesByNodeName(cluster.topology, target);
   refuseUnknownNames(request, facts, record);
   refuseDisallowedChanges(changes, record, { file, leaving: [...request.remove, ...(record.leaving ?? [])] });
-  requireTopologySupport(live.levels, target);
   if (target.snapshots?.continuous && !cluster.topology.snapshots?.continuous)
     requireLogReplaySupport([parseEtcdVersion(record.etcdVersion)]);
   const inTarget = (node: string) => target.nodes.some(({ name }) => name === node);
@@ -133,8 +128,6 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const restarts = mayRestart ? waiting.filter((node) => !isRescue || live.agents.has(node)) : [];
 
   const what = 'the members cannot be reconfigured now';
-  if (differing.length > 0 && target.etcd.options !== undefined)
-    requireCapability(live.levels, 'etcdOptions', 'etcd.options');
   if (differing.length > 0 && !isRescue)
     refuseDisjointCipherSuites(cluster.topology, target, record, live.agents);
   refuseInsufficientQuota(
@@ -264,9 +257,7 @@ function unknownNode(option: string, node: string, known: readonly NodeAddress[]
  * Returns the members that are down or have no reachable agent, if the others may restart without them. That is the
  * case during a NOSPACE alarm: a restart may interrupt reads for a few seconds, but refusing would keep writes stopped.
  */
-function bypassedNodes({ state, agents, levels }: LiveClusterFacts, raisesQuota: boolean): string[] {
-  // Older agents refuse such a restart.
-  const isSupported = [...levels.values()].every((level) => hasCapability(level, 'restartsDuringNoSpace'));
-  if (!raisesQuota || !hasNoSpaceAlarm(state) || !isSupported) return [];
+function bypassedNodes({ state, agents }: LiveClusterFacts, raisesQuota: boolean): string[] {
+  if (!raisesQuota || !hasNoSpaceAlarm(state)) return [];
   return state.members.filter(({ node, healthy }) => !healthy || !agents.has(node)).map(({ node }) => node);
 }

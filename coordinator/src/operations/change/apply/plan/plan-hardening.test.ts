@@ -14,10 +14,7 @@ const all = { keepCertificates: true, trustClientCa: true, trustPeerCa: true };
 const nodes = ['a', 'b', 'c'];
 
 function plan(before: Adopted, after: Adopted, { changesNodes = false, silent = [] as unknown[] } = {}) {
-  const live = {
-    unreachable: silent as LiveClusterFacts['unreachable'],
-    levels: new Map(nodes.map((node) => [node, 5])),
-  };
+  const live = { unreachable: silent as LiveClusterFacts['unreachable'] };
   const request = { file: 'cluster.yaml', changesNodes, nodes };
   refuseAddedPkiSettings({ pki: { adopted: before } }, { pki: { adopted: after } }, request.file);
   return planPkiHardening({ pki: { adopted: before } }, { pki: { adopted: after } }, request, live);

@@ -5,7 +5,6 @@ import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { rerunCommandWithoutDryRun } from '../../../../base/advice/suggested-commands.js';
 import { refuseHarm, type Warning, warning } from '../../../../base/advice/warning.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireCapability } from '../../../../cluster/agents/plan/require-agents.js';
 import { disconnectOverride } from '../../../../cluster/patroni/plan/conflicts.js';
 import type { Topology } from '../../../../store/topology/read.js';
 import type { TopologyFile } from '../../../../store/topology/schema/schema.js';
@@ -36,7 +35,7 @@ export function planPkiHardening(
   stored: Pki,
   target: Pki,
   { file, changesNodes, nodes }: HardeningRequest,
-  live: Pick<RestartFacts, 'unreachable' | 'levels'>,
+  live: Pick<RestartFacts, 'unreachable'>,
 ): PkiHardeningPlan | undefined {
   const removed = onlyIn(stored, target);
   if (removed.length === 0) return undefined;
@@ -50,7 +49,6 @@ export function planPkiHardening(
   // A node that keeps its certificate or its CAs could no longer talk to the others.
   const unreachable = live.unreachable.find(({ nodeAddress: { name } }) => nodes.includes(name));
   if (unreachable !== undefined) throw unreachable.failure;
-  requireCapability(live.levels, 'adoption', 'pki.adopted');
   return {
     nodes,
     replacesCertificates: removed.includes('keepCertificates'),

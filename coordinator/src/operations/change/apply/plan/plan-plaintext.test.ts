@@ -37,25 +37,21 @@ it("if http and https share a port, the client list omits agents and brief conne
 });
 
 it.each([
-  [4, '3.5.30', false],
-  [5, '3.4.24', false],
-  [5, '3.4.25', true],
-  [5, '3.5.7', false],
-  [5, '3.5.8', true],
-])(
-  'serving http and https on one port with agent feature level %d and etcd %s is accepted: %s',
-  (level, version, isAccepted) => {
-    const live = { levels: new Map([['a', level]]), state: { members: [{ version }] } as never };
-    const check = () =>
-      checkPlaintextListeners(nodesOf(''), nodesOf('plaintext: { listenClient: [address] }'), live, false);
-    if (isAccepted) check();
-    else
-      expect(check).toThrow(expect.objectContaining({ parts: expect.objectContaining({ exit: 'refused' }) }));
-  },
-);
+  ['3.4.24', false],
+  ['3.4.25', true],
+  ['3.5.7', false],
+  ['3.5.8', true],
+])('serving http and https on one port with etcd %s is accepted: %s', (version, isAccepted) => {
+  const live = { state: { members: [{ version }] } as never };
+  const check = () =>
+    checkPlaintextListeners(nodesOf(''), nodesOf('plaintext: { listenClient: [address] }'), live, false);
+  if (isAccepted) check();
+  else
+    expect(check).toThrow(expect.objectContaining({ parts: expect.objectContaining({ exit: 'refused' }) }));
+});
 
 it('closing an advertised http port requires --disconnect-clients, even if no application is connected', () => {
-  const live = { levels: new Map([['a', 5]]), state: { members: [{ version: '3.5.30' }] } as never };
+  const live = { state: { members: [{ version: '3.5.30' }] } as never };
   const advertised = nodesOf('plaintext: { listenClient: [address], advertise: [http] }');
   const listening = nodesOf('plaintext: { listenClient: [address] }');
   expect(() => checkPlaintextListeners(advertised, nodesOf(''), live, false)).toThrow(

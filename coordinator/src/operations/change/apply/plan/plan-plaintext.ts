@@ -4,12 +4,10 @@ import type { PlaintextConnections } from '@etcd-agent/protocol';
 import { rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { warning } from '../../../../base/advice/warning.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireCapability } from '../../../../cluster/agents/plan/require-agents.js';
 import { refuseSharedPort } from '../../../../cluster/agents/plan/versions.js';
 import { isHttp, isLoopback, isWildcard, urlHost, urlPort } from '../../../../store/topology/addresses.js';
 import { addressMovesOf, moveAffectsEtcd } from '../../../../store/topology/changes/address-moves.js';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
-import { usesPlaintext } from '../../../../store/topology/plaintext.js';
 import type { RestartFacts } from '../../../rolling/plan/check-restarts.js';
 
 export interface PlaintextClient {
@@ -68,17 +66,16 @@ export function plaintextClients(
   return [...users.keys()].sort().map((key) => users.get(key)!);
 }
 
-/** Throws Failure if the agents or etcd cannot serve the new URLs, or if applications would be disconnected. */
+/** Throws Failure if etcd cannot serve the new URLs, or if applications would be disconnected. */
 export function checkPlaintextListeners(
   before: readonly NodeAddress[],
   targets: readonly NodeAddress[],
-  live: Pick<RestartFacts, 'levels' | 'state'> & { readonly plaintextUsers?: readonly PlaintextClient[] },
+  live: Pick<RestartFacts, 'state'> & { readonly plaintextUsers?: readonly PlaintextClient[] },
   disconnectClients: boolean,
 ): void {
   const unchanged = (node: NodeAddress) =>
     before.some((each) => each.name === node.name && !addressMovesOf([each], [node]).some(moveAffectsEtcd));
   const changed = targets.filter((node) => !unchanged(node));
-  if (changed.some(usesPlaintext)) requireCapability(live.levels, 'plaintext', 'etcd.plaintext');
   refuseSharedPort(
     changed,
     live.state.members.flatMap(({ version }) => version ?? []),

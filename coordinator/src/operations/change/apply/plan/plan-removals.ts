@@ -3,7 +3,6 @@ import { quorum } from '@etcd-agent/etcd';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireCapability } from '../../../../cluster/agents/plan/require-agents.js';
 import { findMemberEntry } from '../../../../cluster/members/plan/member-states.js';
 import { refuseApparentQuorumLoss } from '../../../../cluster/members/plan/tls-failure.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
@@ -13,7 +12,7 @@ import type { LiveApplyPlan, LiveClusterFacts } from './apply-facts.js';
 export function planRemovals(
   dropped: readonly NodeAddress[],
   { unwanted }: ClusterRecord,
-  { state, agents, levels, unreachable }: LiveClusterFacts,
+  { state, agents, unreachable }: LiveClusterFacts,
   isJoining: boolean,
 ): Pick<LiveApplyPlan, 'removeFirst' | 'removeLast' | 'leaving'> {
   // If a removal was interrupted, the node may be marked as removed in the cluster record but still be in etcd's member
@@ -58,7 +57,6 @@ export function planRemovals(
         where: unhealthy,
         ...refusalAdvice.onlyWhenHealthy(),
       });
-    if (voters.length === 2) requireCapability(levels, 'shrinkingToOneMember', 'shrinking to one member');
     voters = others;
   }
   const remaining = healthy.filter(({ node }) => !now.some(({ name }) => name === node));

@@ -5,7 +5,6 @@ import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import type { Warning } from '../../../../base/advice/warning.js';
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireCapability } from '../../../../cluster/agents/plan/require-agents.js';
 import type { AgentConnections } from '../../../../cluster/link/connect.js';
 import type { MaintenanceContext } from '../../../../cluster/record/open-maintenance.js';
 import { isRestartPending } from '../../../../cluster/specs/plan/pending-restart.js';
@@ -49,7 +48,6 @@ export function planRestart(request: RestartRequest, observed: RestartObservatio
     maintenance: { cluster, nodeAddresses },
     agents,
     unreachable,
-    levels,
     ownAddresses,
   } = observed;
   const named =
@@ -74,7 +72,6 @@ export function planRestart(request: RestartRequest, observed: RestartObservatio
     ? named.filter((node) => waits(node) || agents.get(node)!.hasRevokedConnections)
     : named;
   if (request.reboot) {
-    requireCapability(levels, 'reboots', 'a reboot');
     const own = nodeAddresses
       .filter(({ name, address }) => nodes.includes(name) && ownAddresses.includes(address))
       .map(({ name }) => name);

@@ -11,7 +11,7 @@ import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
 
 export interface RebootedHost {
   readonly nodeAddress: NodeAddress;
-  /** The host's addresses, and its lookups of the Patroni members' names. Older agents have none. */
+  /** The host's addresses, and its lookups of the Patroni members' names. Undefined if no Patroni was found. */
   readonly report: DnsReport | undefined;
 }
 

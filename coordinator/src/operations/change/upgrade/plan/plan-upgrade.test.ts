@@ -1,6 +1,5 @@
 import { memberId, parseEtcdVersion } from '@etcd-agent/etcd';
 import { describe, expect, it } from 'vitest';
-import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { Failure } from '../../../../base/failure.js';
 import { describeUpgradeStep, planUpgrade } from './plan-upgrade.js';
 import type { MemberUpgradeFacts, UpgradeFacts } from './upgrade-facts.js';
@@ -14,7 +13,6 @@ const listed = [0, 1, 2].map((at) => ({
   role: 'voter' as const,
   started: true,
 }));
-const previousAgents = new Map([['n0', 2]]);
 
 /** `from` is one version for all three members, or one for each; a trailing `!` marks a member that is down. */
 function cluster(from: string, to: string, change: Partial<MemberUpgradeFacts> = {}): UpgradeFacts {
@@ -23,7 +21,6 @@ function cluster(from: string, to: string, change: Partial<MemberUpgradeFacts> =
     return {
       node: name,
       running: parseEtcdVersion(text.replace('!', ''))!,
-      program: 'package',
       isDown: text.endsWith('!'),
       fileBytes: GiB,
       freeBytes: 10 * GiB,
@@ -47,8 +44,6 @@ function cluster(from: string, to: string, change: Partial<MemberUpgradeFacts> =
     target: { version: parseEtcdVersion(to)!, sha256: undefined },
     state: { members: states, listed, alarms: [] },
     members,
-    agentLevels: new Map([['n0', 3]]),
-    options: {},
     archivesLog: false,
     quotaBytes: 2 * GiB,
     authEnabled: false,
@@ -87,7 +82,7 @@ it.each([
   ['3.4.23 3.5.36! 3.4.23', '3.4.23', 'snapshot start record'],
   ['3.6.17', '3.6.17', ''],
 ])('changing etcd from %s to %s has the steps: %s', (from, to, steps) => {
-  expect(kinds({ ...cluster(from, to), agentLevels: previousAgents })).toBe(steps);
+  expect(kinds(cluster(from, to))).toBe(steps);
 });
 
 it('an upgrade that would stop the log archive is refused, unless it has started', () => {
@@ -159,23 +154,6 @@ it.each([3, null])(
   },
 );
 
-it('an upgrade is refused for an option that the new etcd has renamed only if an agent is too old to translate it', () => {
-  const facts = {
-    ...cluster('3.5.36', '3.6.17'),
-    options: { ETCD_EXPERIMENTAL_COMPACT_HASH_CHECK_ENABLED: 'true' },
-  };
-  expect(kinds(facts)).toContain('restart');
-  expect(() => kinds({ ...facts, agentLevels: previousAgents })).toThrow(
-    expect.objectContaining({
-      parts: expect.objectContaining({
-        exit: 'refused',
-        what: expect.stringMatching(/ n0\b/),
-        ...refusalAdvice.agentsTooOld(),
-      }),
-    }),
-  );
-});
-
 describe('upgrading etcd from 3.4 to 3.5', () => {
   it('with authentication enabled, refuses 3.5.5, whose data can become inconsistent', () => {
     expect(refusal({ ...cluster('3.5.4', '3.5.5'), authEnabled: true })).toContain('becomes inconsistent');
@@ -190,18 +168,13 @@ describe('upgrading etcd from 3.4 to 3.5', () => {
     },
   );
 
-  it('without a quorum, starts the members that are down on the new version, unless their agents are too old', () => {
+  it('without a quorum, starts the members that are down on the new version', () => {
     const facts = cluster('3.5.36 3.4.23! 3.4.23!', '3.5.36');
     expect(planUpgrade(facts, undefined).steps[0]).toEqual({
       kind: 'start',
       nodes: ['n1', 'n2'],
       irreversible: true,
     });
-    expect(() => kinds({ ...facts, agentLevels: previousAgents })).toThrow(
-      expect.objectContaining({
-        parts: expect.objectContaining({ exit: 'refused', ...refusalAdvice.agentsTooOld() }),
-      }),
-    );
   });
 });
 

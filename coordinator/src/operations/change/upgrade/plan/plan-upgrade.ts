@@ -9,14 +9,12 @@ import {
   isAtLeast,
   isOlderMinor,
   minorOf,
-  optionsForVersion,
   parseEtcdVersion,
 } from '@etcd-agent/etcd';
 import { formatDuration } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { type Warning, warning } from '../../../../base/advice/warning.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireCapability } from '../../../../cluster/agents/plan/require-agents.js';
 import { refuseApparentQuorumLoss } from '../../../../cluster/members/plan/tls-failure.js';
 import {
   findConflictsOfChange,
@@ -66,7 +64,7 @@ export function planUpgrade(
   canary: Canary | undefined,
   disconnectClients = false,
 ): UpgradePlan {
-  const { state, target, agentLevels, options } = facts;
+  const { state, target } = facts;
   if (canary !== undefined && !facts.members.some(({ node }) => node === canary.node))
     throw new Failure({
       exit: 'usage',
@@ -80,18 +78,7 @@ export function planUpgrade(
   checkUpgradePreconditions(facts);
   refuseInsufficientQuota(state.members, facts.quotaBytes, 'the members cannot be restarted');
   const hasQuorum = state.members.some(({ healthy }) => healthy);
-  if (!hasQuorum) {
-    refuseApparentQuorumLoss(state.members);
-    requireCapability(agentLevels, 'upgradesWithoutQuorum', 'an upgrade without a quorum');
-  }
-  const accepted = optionsForVersion(options, target.version);
-  const renamed = Object.keys(options).filter((name) => !(name in accepted));
-  if (renamed.length > 0)
-    requireCapability(
-      agentLevels,
-      'optionRenames',
-      `renaming ${renamed.join(', ')} for etcd ${minorOf(target.version)}`,
-    );
+  if (!hasQuorum) refuseApparentQuorumLoss(state.members);
 
   const isResumed = members.length < facts.members.length;
   const up = members.map(({ node }) => node).filter((node) => !down.includes(node));

@@ -7,9 +7,6 @@ export interface UpgradeFacts {
   readonly target: UpgradeTarget;
   readonly state: ClusterState;
   readonly members: readonly MemberUpgradeFacts[];
-  readonly agentLevels: ReadonlyMap<string, number>;
-  /** `etcd.options` from the topology. */
-  readonly options: Readonly<Record<string, string>>;
   /** Whether the topology sets `snapshots.continuous`. */
   readonly archivesLog: boolean;
   /** The backend quota that members will have after restarting. */
@@ -38,8 +35,6 @@ export interface MemberUpgradeFacts {
   readonly node: string;
   /** The etcd version that the member is running, or the installed version if the member is down. */
   readonly running: EtcdVersion;
-  /** Identifies the installed etcd: either the SHA-256 of its archive or binary, or `package`. */
-  readonly program: string;
   /** Whether etcd is unresponsive even though it has its data and is not being repaired. */
   readonly isDown: boolean;
   readonly fileBytes: number;

@@ -105,5 +105,5 @@ export function guardDefragMethod(
 }
 
 function uncheckedDatabaseWarning(node: string): string {
-  return `the database of ${node} is not checked for damage, because its agent is down or too old; defragmentation can hide damage`;
+  return `the database of ${node} is not checked for damage, because its agent is down; defragmentation can hide damage`;
 }

@@ -117,9 +117,9 @@ export function rotationRollbackBlocker(
   if (record.stolen) return 'the previous CAs are compromised';
   if (['dropping', 'finishing'].includes(rotationStageOf(record)))
     return 'nodes may no longer trust the previous CAs';
-  return rotatedAuthorities(record).every((name) => restorable.includes(name))
-    ? undefined
-    : 'an earlier release started the rotation and deleted the previous CA keys';
+  // Formats before 4 have no `ca/standby-keys.json`.
+  const isOldFormat = rotatedAuthorities(record).some((name) => !restorable.includes(name));
+  return isOldFormat ? 'an earlier release started the rotation and deleted the previous CA keys' : undefined;
 }
 
 export function stageRestartsMembers(record: RotationRecord, stage: RotationStage): boolean {

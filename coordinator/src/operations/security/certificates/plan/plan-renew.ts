@@ -18,10 +18,7 @@ export interface RenewFacts extends RenewalInputs {
   readonly removed?: readonly string[];
   /** The CAs for which the topology specifies a replacement that chains to the same root CA. */
   readonly replaced: readonly AuthorityName[];
-  /**
-   * Nodes that block the renewal of agent certificates, because their agents are unreachable or too old to accept a
-   * renewed certificate from another agent.
-   */
+  /** Nodes that block the renewal of agent certificates, because their agents are unreachable. */
   readonly unready: readonly string[];
 }
 
@@ -56,9 +53,7 @@ export function planRenew(
       .filter(isCertified)
       .filter((node) => !facts.removed?.includes(node)),
     agents: mustWait ? [] : agents,
-    agentsWait: mustWait
-      ? `${facts.unready.join(', ')} must be reachable and run an up-to-date etcd-agent`
-      : undefined,
+    agentsWait: mustWait ? `${facts.unready.join(', ')} must be reachable` : undefined,
   };
 }
 

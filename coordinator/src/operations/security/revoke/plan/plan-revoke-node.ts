@@ -2,14 +2,12 @@
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireCapability } from '../../../../cluster/agents/plan/require-agents.js';
 import type { AdoptedCertificates } from '../../../../store/ca/adopted.js';
 import { nextRotationAction, rotationStageOf } from '../../../../store/ca/plan/rotation-stages.js';
 import type { LedgerRecord, RotationRecord } from '../../../../store/state/records.js';
 
 export interface NodeRevocationFacts {
-  /** The agent's feature level, or undefined if it is unreachable. */
-  readonly level: number | undefined;
+  readonly isReachable: boolean;
   readonly rotation: RotationRecord | undefined;
   readonly ledger: LedgerRecord;
   readonly adopted: AdoptedCertificates;
@@ -18,15 +16,14 @@ export interface NodeRevocationFacts {
 /** Returns the serial numbers to revoke. Throws Failure if the keys cannot be replaced now. */
 export function planNodeRevocation(
   node: string,
-  { level, rotation, ledger: { certificates, revoked }, adopted }: NodeRevocationFacts,
+  { isReachable, rotation, ledger: { certificates, revoked }, adopted }: NodeRevocationFacts,
 ): string[] {
-  if (level === undefined)
+  if (!isReachable)
     throw new Failure({
       exit: 'unreachable',
       what: `cannot replace the keys of ${node}: its agent is unreachable`,
       next: `start the agent, then: ${rerunCommand()}\nif the host is lost, remove its member, which revokes its certificates: ${coordinator()} member remove ${node}`,
     });
-  requireCapability(new Map([[node, level]]), 'keyReplacement', "replacing a node's keys");
   if (rotation !== undefined && rotationStageOf(rotation) !== 'overlapping')
     throw new Failure({
       exit: 'refused',

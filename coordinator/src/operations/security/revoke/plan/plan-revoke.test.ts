@@ -23,7 +23,6 @@ function plan(which: string | undefined, facts: Partial<RevokeFacts> = {}) {
     operator: ['0a'],
     needed: [],
     nodes: ['n0'],
-    outdated: undefined,
     scheduled: { nodes: [], serials: [] },
     ...facts,
   };
@@ -55,10 +54,6 @@ it('refuses to revoke a serial number that the cluster or another application st
   expect(plan(undefined, { needed: ['0a'] })).toBe('refused');
   for (const other of [issued('other', '1000'), issued('other', '1001', ['1000'])])
     expect(plan('operator', { applications: [...applications, other] })).toBe('refused');
-});
-
-it('refuses to revoke a certificate if an agent cannot accept the revocation list', () => {
-  expect(plan('app', { outdated: { nodes: ['n0'], why: 'imported' } })).toBe('refused');
 });
 
 it('revokes a monitoring certificate even if etcd ignores client certificates', () => {

@@ -4,7 +4,6 @@
  */
 
 import { suggestedApplyCommand } from '../../../../base/advice/apply-commands.js';
-import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
 
@@ -35,8 +34,6 @@ export interface RevokeFacts {
   readonly scheduled: { readonly nodes: readonly string[]; readonly serials: readonly string[] };
   /** True if etcd does not ask clients for a certificate. */
   readonly areIgnored?: boolean;
-  /** Agents that are too old to accept a revocation list from this state directory. */
-  readonly outdated: { readonly nodes: readonly string[]; readonly why: string } | undefined;
 }
 
 export interface RevokePlan {
@@ -48,7 +45,7 @@ export interface RevokePlan {
 }
 
 export function planRevoke(target: RevokeTarget, facts: RevokeFacts): RevokePlan {
-  const { applications, needed, outdated } = facts;
+  const { applications, needed } = facts;
   const monitors = applications.filter(({ isMonitor }) => isMonitor === true);
   // Only monitor certificates can be revoked if etcd ignores client certificates.
   const mayMatch = target.kind === 'application' && (facts.areIgnored !== true || monitors.length > 0);
@@ -77,12 +74,6 @@ export function planRevoke(target: RevokeTarget, facts: RevokeFacts): RevokePlan
         next: `${coordinator()} auth status   # to deny access instead, remove the roles from the application's etcd user`,
       });
   }
-  if (outdated !== undefined && !isMonitor)
-    throw new Failure({
-      exit: 'refused',
-      what: `revocation requires a newer etcd-agent on ${outdated.nodes.join(', ')}: ${outdated.why}`,
-      ...refusalAdvice.agentsTooOld(),
-    });
   // The agents close a monitor's connections themselves.
   if (isMonitor) return { ...plan, isMonitor, restarts: [] };
   return { ...plan, restarts: target.kind === 'operator' ? facts.nodes : restartsFor(found, facts) };
