@@ -133,7 +133,7 @@ describe('the snapshot of another survivor', () => {
 
   it('stops the recovery if it is interrupted', async () => {
     // The first listing checks the reviewed copy, and the second one the disk space.
-    fake.nodes[1].before['snapshot.list'] = () => fake.nodes[1].fail('snapshot.list', interruption);
+    fake.nodes[1].before['snapshot.available'] = () => fake.nodes[1].fail('snapshot.available', interruption);
     await expect(fake.run(recovery(fake))).rejects.toBe(interruption);
     expect(fake.quarantined).toEqual([]);
   });

@@ -153,6 +153,9 @@ export class FakeNode {
       }),
       'work.forecast': () => ({ remainingBytes: this.freeBytes, snapshotMissingBytes: 0, displaced: [] }),
       'work.keep': () => ({}),
+      'rehearsal.checkHost': () => ({}),
+      'work.begin': () => ({}),
+      'work.end': () => ({}),
       'install.look': () => ({ etcd: { kind: 'found', version: this.version } }),
       'node.observe': () => ({
         conf: { kind: 'present', initialClusterState: 'existing' },
