@@ -246,7 +246,7 @@ describe('with an older etcd in the topology', () => {
   });
 
   it('rehearses the other binary before a restore and before its undo', async () => {
-    fake.nodes[2].fail('rehearsal.checkHost');
+    fake.nodes[0].fail('rehearsal.checkHost');
     const change = await restore();
     const { plan, observed, execute } = await fake.plan(change);
     await expect(change.rehearse(plan, observed)).rejects.toThrow('rehearsal.checkHost failed');
