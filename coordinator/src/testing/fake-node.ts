@@ -19,7 +19,7 @@ import { fakeLink } from './fake-agents.js';
 export interface NodePki {
   readonly requests: Readonly<Record<'etcd' | 'peer' | 'client', string>>;
   readonly identity: RpcParams<AgentMethods, 'link.renew'>;
-  readonly certificates: RpcParams<AgentMethods, 'pki.install'>;
+  readonly certificates: RpcParams<AgentMethods, 'pki.replace'>['certificates'];
 }
 
 /** Responses need only the fields that the code under test reads. */
@@ -48,7 +48,6 @@ export class FakeNode {
   observation: Partial<NodeObservation> = {};
   readonly link: NodeLink;
   readonly handlers: Handlers = {
-    'agent.level': () => ({ level: 1_000 }),
     'node.observe': () =>
       observationOf(this.address, this.record, {
         pendingRestart: { settings: [], trust: true, program: false },
@@ -58,6 +57,10 @@ export class FakeNode {
       newKeys
         ? { etcd: await newCsr(), peer: await newCsr(), client: await newCsr() }
         : this.initial.requests,
+    'node.dependents': () => ({ units: [] }),
+    'peer.drain': () => ({ drain: null, blocksChanges: false }),
+    'outages.expect': () => ({}),
+    'pki.peerError': () => ({ error: null }),
     'link.request': async () => ({ request: await newCsr() }),
     'pki.installed': () => ({ certificates: this.certificates }),
     'pki.rehearse': () => ({ kind: 'served' }),

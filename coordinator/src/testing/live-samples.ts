@@ -1,12 +1,13 @@
 /** Sample documents for tests of the web UI and `status --watch`. */
 
-import type { Outage } from '@etcd-agent/protocol';
 import {
   commandAction,
   conditional,
+  type Outage,
   outageRow,
   problemOf,
   taskAction,
+  thresholds,
   waitAction,
 } from '@etcd-agent/protocol';
 import type {
@@ -47,7 +48,7 @@ function node(
       inUseBytes: 431 * mebibyte,
       quotaBytes: 2048 * mebibyte,
     },
-    agent: { connected: true, version: '0.2.0', state: 'active' },
+    agent: { connected: true, version: '0.7.0', state: 'active' },
     activity: { kind: 'idle', text: 'nothing to repair' },
     pendingRestart: null,
     ...change,
@@ -138,6 +139,7 @@ function sample(change: Partial<LiveCluster>): LiveStatusDocument {
     runningCommand: null,
     nodes: [node(0), node(1), node(2)],
     links: links(() => false),
+    nearQuotaRatio: thresholds.quota.nearRatio,
     partition: [],
     alarms: [],
     backups: {

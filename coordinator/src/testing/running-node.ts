@@ -1,18 +1,12 @@
 /** One host of a `RunningCluster`: its etcd member and its agent. */
 
 import { type Member, memberId } from '@etcd-agent/etcd';
-import {
-  currentAgentLevel,
-  type MemberSpec,
-  type NodeObservation,
-  type PendingRestart,
-  type Revocations,
-} from '@etcd-agent/protocol';
+import type { MemberSpec, NodeObservation, PendingRestart, Revocations } from '@etcd-agent/protocol';
 import type { ClusterRecord } from '../store/state/records.js';
 import type { NodeAddress } from '../store/topology/node-addresses.js';
 import { observationOf } from './bootstrap-scenarios.js';
 import type { fakeLink } from './fake-agents.js';
-import { healStatusOf } from './healing.js';
+import { healStatusOf, latencyOf, peerView } from './healing.js';
 
 type Handlers = Parameters<typeof fakeLink>[1];
 export type AgentHandlers = { -readonly [M in keyof Handlers]: Handlers[M] };
@@ -33,7 +27,6 @@ export class RunningNode {
   hash = 1;
   revision = '100';
   pid = 1;
-  level = currentAgentLevel;
   generation = 3;
   /** The last spec that the agent received during the test. */
   spec: MemberSpec | undefined;
@@ -77,13 +70,25 @@ export class RunningNode {
   /** Returns the agent methods that involve no other node. */
   localHandlers(): AgentHandlers {
     return {
-      'agent.level': () => ({ level: this.level }),
       'node.observe': () => this.observe(),
       'node.retire': () => {
         this.isRetired = true;
         return {};
       },
       'heal.status': () => healStatusOf(this.name),
+      'node.dependents': () => ({ units: [] }),
+      'peer.drain': () => ({ drain: null, blocksChanges: false }),
+      'outages.expect': () => ({}),
+      'pki.peerError': () => ({ error: null }),
+      'heal.durations': () => ({}),
+      'peer.view': () => peerView(this.name),
+      'peer.latency': () => latencyOf(),
+      'files.rewritten': () => ({ files: [] }),
+      'outages.list': () => ({ reports: [] }),
+      'clients.rejected': () => ({ clients: [] }),
+      'disk.budget': () => ({ shortRetention: null, kept: [], workingCopies: [] }),
+      'stateCopy.describe': () => ({ version: null, path: '' }),
+      'preflight.config': () => ({ problems: [], changed: [] }),
       'install.look': () => ({ etcd: { kind: 'found', version: this.installedVersion } }) as never,
       'etcd.trial': () => ({ state: 'none', why: '' }),
       'etcd.plaintextConnections': () => ({ incoming: [], own: [] }),

@@ -55,7 +55,15 @@ export function statusFactsOf(
       })),
       reports: nodes.filter(({ failure }) => failure === undefined).map((node) => reportOf(node.name, node)),
       failures: nodes.flatMap(({ name, failure }) =>
-        failure ? { node: name, kind: failure, exit: 'unreachable', what: failure } : [],
+        failure
+          ? {
+              node: name,
+              kind: failure,
+              exit: 'unreachable',
+              what: failure,
+              ...(failure === 'tooOld' && { version: '0.5.0' }),
+            }
+          : [],
       ),
       certificates: [],
       hashed: [],

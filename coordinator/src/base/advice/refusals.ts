@@ -78,7 +78,6 @@ export const refusalAdvice = {
     next: `configure a usable CA under pki in the topology, or restore the previous topology file, then: ${suggestedApplyCommand()}`,
   }),
   agentsNameless: () => ({ next: `upgrade etcd-agent on every host, then: ${coordinator()} certs renew` }),
-  agentsTooOld: () => ({ next: `upgrade the etcd-agent package on those hosts, then: ${rerunCommand()}` }),
   otherEtcdRuns: ({ node }: AdviceContext) => ({ next: stopOtherEtcdAdvice(node) }),
   keepRunningCluster: () => ({ next: keepClusterAdvice() }),
   upgradeForAuth: ({ version }: { readonly version: string }) => ({

@@ -54,7 +54,9 @@ export function explainSections(
         : 'Seen by its own agent',
       lines:
         healing === undefined
-          ? [`no response: ${failure?.what ?? 'the agent has no report'}`]
+          ? [
+              `${failure?.kind === 'tooOld' ? 'no report' : 'no response'}: ${failure?.what ?? 'the agent has no report'}`,
+            ]
           : ownReportLines(healing),
     },
     { head: 'Latency', lines: latencyLines(node, latency) },

@@ -1,7 +1,7 @@
 /** Converts the result of `status` to the document of the live views. This module has no side effects. */
 
 import { quorum } from '@etcd-agent/etcd';
-import { type MemberLatency, outageRow } from '@etcd-agent/protocol';
+import { type MemberLatency, outageRow, thresholds } from '@etcd-agent/protocol';
 import type { LiveCluster, LiveLink, LiveNode } from '../../cluster/live/document.js';
 import { findNetworkPartition, linkState } from '../../cluster/live/network.js';
 import { isRestartPending, pendingRestartText } from '../../cluster/specs/plan/pending-restart.js';
@@ -45,6 +45,7 @@ export function buildLiveCluster(found: Diagnosis, { quotas, ...live }: LiveClus
     problems: found.problems,
     outages: found.outages.map(outageRow),
     nodes,
+    nearQuotaRatio: thresholds.quota.nearRatio,
     links,
     partition: findNetworkPartition(names, links),
     alarms: found.alarms.map(({ type, node }) => ({ type, node })),
@@ -92,6 +93,7 @@ function liveNodes(
     const member = members.find((each) => each.name === name);
     const status = facts.observed?.endpoints.find((each) => each.name === name)?.status;
     const pending = agent?.pendingRestart ?? null;
+    const tooOld = facts.agents.failures.find(({ node, kind }) => node === name && kind === 'tooOld');
     const noStatusReason = agent === undefined ? 'not in the topology' : 'the agent is not responding';
     return {
       name,
@@ -120,8 +122,11 @@ function liveNodes(
         connected: agent?.connected === true,
         version: agent?.version ?? null,
         state: agent?.state ?? noStatusReason,
+        ...(tooOld && { isTooOld: true }),
       },
-      activity: nodeActivity(name, activityInputs) ?? { kind: 'unknown', text: noStatusReason },
+      activity: tooOld
+        ? { kind: 'unknown', text: `etcd-agent ${tooOld.version} needs an upgrade` }
+        : (nodeActivity(name, activityInputs) ?? { kind: 'unknown', text: noStatusReason }),
       pendingRestart: pending !== null && isRestartPending(pending) ? pendingRestartText(pending) : null,
       ...(found.drain?.node === name && { drainedUntil: found.drain.until }),
     };

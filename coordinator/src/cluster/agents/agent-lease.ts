@@ -2,7 +2,7 @@
  * The leases that a command keeps on the agents: the change announcement, the maintenance hold and the postponement of
  * routine work. A lease expires unless it is renewed, so it ends if the command is killed.
  */
-import { ignoreUnknownMethod, LinkError } from '@etcd-agent/protocol';
+import { LinkError } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../base/context.js';
 import { system } from '../../base/system.js';
 import { operatorName } from '../../store/audit/operator.js';
@@ -48,7 +48,7 @@ class AgentLease {
 
   private async run(): Promise<void> {
     while (!this.released.signal.aborted) {
-      // Failures are ignored: the command reports unreachable agents itself, and older agents lack the method.
+      // Failures are ignored, because the command reports unreachable agents itself.
       await this.renewUntilReleased().catch(() => {});
       this.isBusy = false;
       this.onRequestSettled();
@@ -140,7 +140,7 @@ export async function withMaintenancePaused<T>(
       new AgentLease(cluster, nodeAddress, async (link, lease) => {
         const [{ defragmenting }] = await Promise.all([
           link.call('maintenance.hold', { ...lease, what }),
-          interruptsMembers && ignoreUnknownMethod(link.call('outages.expect', { what, forMs: lease.forMs })),
+          interruptsMembers && link.call('outages.expect', { what, forMs: lease.forMs }),
         ]);
         return defragmenting;
       }),

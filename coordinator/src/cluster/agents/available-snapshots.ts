@@ -1,16 +1,14 @@
 /** Queries what the agents can still use if their backup storage has failed. */
 
-import { type AgentMethods, ignoreUnknownMethod, type RpcResult } from '@etcd-agent/protocol';
+import type { AgentMethods, RpcResult } from '@etcd-agent/protocol';
 import type { Topology } from '../../store/topology/read.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { collectAnswers } from './optional-query.js';
 
-/** An older agent works only in its snapshot directory, and fails without it. */
-export async function listAvailableSnapshots(
+export function listAvailableSnapshots(
   link: NodeLink,
 ): Promise<RpcResult<AgentMethods, 'snapshot.available'>> {
-  const available = await ignoreUnknownMethod(link.call('snapshot.available', {}));
-  return available ?? { ...(await link.call('snapshot.list', {})), unreadable: null };
+  return link.call('snapshot.available', {});
 }
 
 export interface UnreadBackups {

@@ -1,13 +1,7 @@
 /** Gets a snapshot onto every node. Hosts copy it from each other; the coordinator sends it only if they cannot. */
 
 import { type BoltOverlay, withOverlay } from '@etcd-agent/etcd';
-import {
-  type AgentMethods,
-  formatBytes,
-  hasCapability,
-  ignoreUnknownMethod,
-  type RpcParams,
-} from '@etcd-agent/protocol';
+import { formatBytes } from '@etcd-agent/protocol';
 import { showNotice } from '../../base/notices.js';
 import type { PhaseReporter } from '../../base/progress.js';
 import { throttleByPercent } from '../../base/progress.js';
@@ -18,7 +12,7 @@ import { openLocalFile, sendFile } from '../link/send-file.js';
 import { withBusyRetry } from '../link/wait-while-busy.js';
 import { listAvailableSnapshots } from './available-snapshots.js';
 import { callWithProgress } from './data-call.js';
-import { agentFeatureLevel, runOnAgent } from './query-agents.js';
+import { runOnAgent } from './query-agents.js';
 
 /** The bytes to distribute. A file's overlay is applied while it is sent, and `sha256` and `bytes` describe the result. */
 export type SnapshotCopy = { readonly sha256: string; readonly bytes: number } & (
@@ -31,11 +25,6 @@ const percentStep = 10;
 const grantIdleMs = 5 * 60_000;
 const relayReadMsMax = 3 * 60_000;
 
-/** Whether the agent can review snapshots and transfer them between hosts. */
-export async function canKeepDataOnHost(link: NodeLink): Promise<boolean> {
-  return hasCapability(await agentFeatureLevel(link), 'hostTransfers');
-}
-
 /** Each node checks its disk space first, and the hash afterward. */
 export async function distributeSnapshot(
   copy: SnapshotCopy,
@@ -43,13 +32,9 @@ export async function distributeSnapshot(
   links: readonly NodeLink[],
   report: PhaseReporter,
 ): Promise<void> {
-  const canServe = await runOnAgent(source, canKeepDataOnHost);
   const targets = links.filter(({ nodeAddress }) => nodeAddress.name !== source.nodeAddress.name);
   await runOnAllAgents(targets, async (target) => {
-    const blocker =
-      canServe && (await canKeepDataOnHost(target))
-        ? await pull(copy, source, target, report)
-        : 'an agent is too old';
+    const blocker = await pull(copy, source, target, report);
     if (blocker === undefined) return;
     showNotice(
       `${target.nodeAddress.name} cannot copy from ${source.nodeAddress.name} (${blocker}); sending through this host`,
@@ -63,16 +48,14 @@ export async function linksWithSnapshot(sha256: string, links: readonly NodeLink
   return links.filter((_, at) => lists[at]?.snapshots.some((each) => each.sha256 === sha256));
 }
 
-/** Returns a host that has the snapshot. A file goes to one that can pass it on, and preferably has it already. */
+/** Returns a host that has the snapshot. For a file, prefers one that has it already. */
 export async function storeOnOneHost(
   copy: SnapshotCopy,
   links: readonly NodeLink[],
   report: PhaseReporter,
 ): Promise<NodeLink> {
   if (copy.kind === 'host') return copy.link;
-  const canServe = await runOnAllAgents(links, canKeepDataOnHost);
-  const servers = links.filter((_, at) => canServe[at]);
-  const [first] = [...(await linksWithSnapshot(copy.sha256, servers)), ...servers, ...links];
+  const [first] = [...(await linksWithSnapshot(copy.sha256, links)), ...links];
   if (first === undefined) throw new RangeError('a restore needs at least one node');
   await runOnAgent(first, () => send(copy, first, report));
   return first;
@@ -121,12 +104,10 @@ async function openCopy(copy: SnapshotCopy): Promise<LocalFile> {
     return copy.overlay === undefined ? file : { ...file, read: withOverlay(file.read, copy.overlay) };
   }
   const { link, sha256, bytes } = copy;
-  const read = (offset: number) => runOnAgent(link, () => readChunk(link, { sha256, offset }));
+  const read = (offset: number) =>
+    runOnAgent(link, async () => {
+      const { attachment } = await link.call('snapshot.readBinary', { sha256, offset }, relayReadMsMax);
+      return Buffer.from(attachment);
+    });
   return { path: link.nodeAddress.name, sha256, bytes, read, close: async () => {} };
-}
-
-async function readChunk(link: NodeLink, params: RpcParams<AgentMethods, 'snapshot.read'>): Promise<Buffer> {
-  const binary = await ignoreUnknownMethod(link.call('snapshot.readBinary', params, relayReadMsMax));
-  if (binary !== undefined) return Buffer.from(binary.attachment);
-  return Buffer.from((await link.call('snapshot.read', params, relayReadMsMax)).piece.data, 'base64');
 }

@@ -6,40 +6,30 @@ import { queryEvents } from '../events/query-events.js';
 import { openCluster } from '../record/open-cluster.js';
 import { viewAgents } from '../status/gather-agents.js';
 import { collectAnswers, queryOptional, requireAnswers } from './optional-query.js';
-import { agentFeatureLevels } from './query-agents.js';
 
 const broken = () => Promise.reject(new Fault('failed', 'I/O error'));
-const unknown = () => Promise.reject(new Fault('unknownMethod', 'unknown method'));
 
-test('a query is answered, too new for the agent, or has failed twice', async () => {
+test('a query is answered or has failed twice', async () => {
   const [link] = (await runningCluster()).connect().links;
   const once = vi.fn().mockImplementationOnce(broken).mockResolvedValue(undefined);
   const twice = vi.fn(broken);
-  const tooNew = vi.fn(unknown);
   expect(await queryOptional(link!, once)).toEqual({ kind: 'answered', value: undefined });
   expect(await queryOptional(link!, twice)).toMatchObject({ kind: 'failed' });
-  expect(await queryOptional(link!, tooNew)).toEqual({ kind: 'tooOld' });
-  expect([twice, tooNew].map(({ mock }) => mock.calls.length)).toEqual([2, 1]);
+  expect(twice).toHaveBeenCalledTimes(2);
 });
 
 test('a failed query stops a guard with its cause, and is announced by any other caller', async () => {
   const { links } = (await runningCluster()).connect();
   const query = ({ nodeAddress: { name } }: (typeof links)[number]) =>
-    name === 'n2' ? Promise.resolve(name) : (name === 'n0' ? broken : unknown)();
+    name === 'n0' ? broken() : Promise.resolve(name);
   const notices: string[] = [];
   setNoticeListener((text) => notices.push(text));
   onTestFinished(() => setNoticeListener(() => {}));
   await expect(requireAnswers(links, 'the disk', query)).rejects.toThrow(
     /cannot read the disk from n0: .*I\/O error/,
   );
-  expect(await collectAnswers(links, 'the disk', query)).toMatchObject([{ value: 'n2' }]);
+  expect(await collectAnswers(links, 'the disk', query)).toMatchObject([{ value: 'n1' }, { value: 'n2' }]);
   expect(notices).toEqual([expect.stringMatching(/^warning: cannot read the disk from n0/)]);
-});
-
-test('an agent whose level is unknown passes no check of its capabilities', async () => {
-  const cluster = await runningCluster();
-  cluster.node('n1').handlers['agent.level'] = broken;
-  await expect(agentFeatureLevels(cluster.connect())).rejects.toThrow('from n1');
 });
 
 test.each([
@@ -52,9 +42,8 @@ test.each([
   ['clients.rejected', 'rejected'],
   ['disk.budget', 'diskBudget'],
   ['stateCopy.describe', 'stateCopy'],
-] as const)('status lists a failed %s, but not an agent that is too old for it', async (method, fact) => {
+] as const)('status lists a failed %s', async (method, fact) => {
   const cluster = await runningCluster();
-  cluster.node('n0').handlers[method] = unknown;
   cluster.node('n1').handlers[method] = broken;
   const { unread } = await viewAgents(await openCluster(''), await cluster.record());
   expect(unread).toEqual([{ fact, node: 'n1', why: expect.stringContaining('I/O error') }]);

@@ -1,6 +1,5 @@
-/** Runs the queries that an older agent does not know, or whose failure the caller must weigh. */
+/** Runs the queries whose failure the caller must weigh. */
 
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { warning } from '../../base/advice/warning.js';
 import { Failure } from '../../base/failure.js';
 import { showNotice } from '../../base/notices.js';
@@ -12,9 +11,7 @@ import type { NodeLink } from '../link/dial-node.js';
 const retryDelayMs = 200;
 
 export type QueryResult<T> =
-  | { readonly kind: 'answered'; readonly value: T }
-  | { readonly kind: 'tooOld' }
-  | { readonly kind: 'failed'; readonly failure: Failure };
+  { readonly kind: 'answered'; readonly value: T } | { readonly kind: 'failed'; readonly failure: Failure };
 
 /** Must only read, because it may run twice. */
 type Query<T> = (link: NodeLink) => Promise<T>;
@@ -34,15 +31,14 @@ export async function queryOptional<T>(link: NodeLink, query: Query<T>): Promise
 
 async function attempt<T>(link: NodeLink, query: Query<T>): Promise<QueryResult<T>> {
   try {
-    const answer = await ignoreUnknownMethod(query(link).then((value) => ({ value })));
-    return answer === undefined ? { kind: 'tooOld' } : { kind: 'answered', ...answer };
+    return { kind: 'answered', value: await query(link) };
   } catch (error) {
     return { kind: 'failed', failure: toNodeFailure(link.nodeAddress, error) };
   }
 }
 
 /**
- * For a guard: throws Failure if a query fails. Omits the agents that are too old.
+ * For a guard: throws Failure if a query fails.
  * @param subject completes "cannot read", such as `the disk report`
  */
 export function requireAnswers<T>(
@@ -55,7 +51,7 @@ export function requireAnswers<T>(
   });
 }
 
-/** For a caller that is safe without an answer: tells the operator of a failure, and omits that agent like one that is too old. */
+/** For a caller that is safe without an answer: tells the operator of a failure, and omits that agent. */
 export function collectAnswers<T>(
   links: readonly NodeLink[],
   subject: string,
@@ -75,8 +71,9 @@ async function answersTo<T>(
     links.map(async (link) => ({ nodeAddress: link.nodeAddress, result: await queryOptional(link, query) })),
   );
   return results.flatMap(({ nodeAddress, result }) => {
-    if (result.kind === 'failed') onFailure(nodeAddress.name, result.failure);
-    return result.kind === 'answered' ? [{ nodeAddress, value: result.value }] : [];
+    if (result.kind === 'answered') return [{ nodeAddress, value: result.value }];
+    onFailure(nodeAddress.name, result.failure);
+    return [];
   });
 }
 

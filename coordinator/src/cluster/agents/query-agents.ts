@@ -1,6 +1,5 @@
-/** Sends a request to several agents in parallel, and detects which methods each agent supports. */
+/** Sends a request to several agents in parallel. */
 
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { nextStep, type OutputNote } from '../../base/advice/next-step.js';
 import type { ExitCodeName, Failure } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
@@ -10,7 +9,6 @@ import { asHostOfOtherCluster, toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
 import type { ReconnectPolicy } from '../link/reconnect.js';
 import { type Cluster, clusterLinkCredentials } from '../record/open-cluster.js';
-import { requireAnswers } from './optional-query.js';
 
 interface AgentResponse<T> {
   readonly nodeAddress: NodeAddress;
@@ -155,23 +153,4 @@ export async function withAgent<T>(
   );
   if (responded[0] === undefined) throw unreachable[0]!.failure;
   return responded[0].value;
-}
-
-/**
- * Returns the agent's feature level, for `hasCapability`.
- *
- * Agents below level 3 all report version 0.1.0, so their level is inferred from the RPC methods they implement.
- */
-export async function agentFeatureLevel(link: NodeLink): Promise<number> {
-  const reported = await ignoreUnknownMethod(link.call('agent.level', {}));
-  if (reported !== undefined) return reported.level;
-  return (await ignoreUnknownMethod(link.call('etcd.tryOptions', { options: {} }))) === undefined ? 1 : 2;
-}
-
-/** Returns each agent's feature level, keyed by node name. Throws Failure if a connected agent does not respond. */
-export async function agentFeatureLevels(
-  connections: AgentConnections,
-): Promise<ReadonlyMap<string, number>> {
-  const responded = await requireAnswers(connections.links, 'the feature level', agentFeatureLevel);
-  return new Map(responded.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
 }

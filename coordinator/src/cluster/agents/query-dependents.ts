@@ -1,6 +1,6 @@
 /** Queries the agents for the systemd units that depend on etcd. */
 
-import { type DependentUnitView, ignoreUnknownMethod } from '@etcd-agent/protocol';
+import type { DependentUnitView } from '@etcd-agent/protocol';
 import type { NodeLink } from '../link/dial-node.js';
 import { collectAnswers } from './optional-query.js';
 import type { NodeDependentUnits } from './plan/dependents.js';
@@ -16,7 +16,6 @@ export async function queryDependentUnits(
     .filter(({ units }) => units.length > 0);
 }
 
-/** Older agents report none. */
 export async function dependentUnitsOn(link: NodeLink): Promise<readonly DependentUnitView[]> {
-  return (await ignoreUnknownMethod(link.call('node.dependents', {})))?.units ?? [];
+  return (await link.call('node.dependents', {})).units;
 }

@@ -5,7 +5,7 @@ import type { Cluster } from '../record/open-cluster.js';
 import { waitBriefly } from './agent-lease.js';
 import { withAgent } from './query-agents.js';
 
-/** Never fails. Omits older agents and those that do not respond promptly. */
+/** Never fails. Omits the agents that do not respond promptly. */
 export async function queryLatencies(
   cluster: Cluster,
   nodeAddresses: readonly NodeAddress[],

@@ -13,7 +13,6 @@ import {
   type Login,
 } from '@etcd-agent/etcd';
 import { grpcStream, openGrpcClient } from '@etcd-agent/platform';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { loginFile, readLogin } from '../../store/ca/etcd-login-file.js';
@@ -76,8 +75,8 @@ async function fetchLogin(state: StateDir, links: readonly NodeLink[]): Promise<
   if ((await readLogin(state)) !== undefined) return;
   const logins: string[] = [];
   await runOnAllAgents(links, async (link) => {
-    const login = (await ignoreUnknownMethod(link.call('login.get', {})))?.login;
-    if (typeof login === 'string') logins.push(login);
+    const { login } = await link.call('login.get', {});
+    if (login !== null) logins.push(login);
   });
   if (logins[0] !== undefined) await state.write(logins[0], ...loginFile);
 }
@@ -93,7 +92,7 @@ export async function removeEtcdLogin(
   await asRoot(root ?? (await ownAccess(state, links)), `cannot delete the etcd user ${login.name}`, (etcd) =>
     etcd.deleteUser(login.name),
   );
-  await runOnAllAgents(links, (link) => ignoreUnknownMethod(link.call('login.set', { login: null })));
+  await runOnAllAgents(links, (link) => link.call('login.set', { login: null }));
   await state.remove(...sinceFile);
   await state.remove(...loginFile);
 }

@@ -1,7 +1,7 @@
 /** Makes this process the owner of the working copies that its calls create on a host, and releases them at its end. */
 import { randomUUID } from 'node:crypto';
 import { fallBackTo } from '@etcd-agent/platform';
-import { ignoreUnknownMethod, usesWorkingCopies } from '@etcd-agent/protocol';
+import { usesWorkingCopies } from '@etcd-agent/protocol';
 import { onCommandEnd, unlessInterrupted } from '../../base/command-end.js';
 import { debugLog } from '../../base/debug-log.js';
 import type { AgentConnection } from './reconnect.js';
@@ -25,8 +25,7 @@ export function withCommandOwner<Connection extends AgentConnection>(
     await open.call('work.end', { command }).finally(() => open.close());
   };
   const begin = async () => {
-    // An older agent deletes its copies after a day.
-    if ((await ignoreUnknownMethod(connection.call('work.begin', { command }))) === undefined) return;
+    await connection.call('work.begin', { command });
     onCommandEnd(`working copies on ${node}`, () =>
       end().catch(fallBackTo(undefined, debugLog, `cannot release the working copies on ${node}`)),
     );

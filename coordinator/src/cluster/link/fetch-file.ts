@@ -1,7 +1,7 @@
 /** Downloads a snapshot from an agent in chunks. The file is renamed into place only when it is complete. */
 import { createHash } from 'node:crypto';
 import { ignoreErrors, PartialFile } from '@etcd-agent/platform';
-import { Fault, ignoreUnknownMethod, LinkError, rpcLimits } from '@etcd-agent/protocol';
+import { Fault, LinkError, rpcLimits } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../base/advice/retry.js';
 import { Failure } from '../../base/failure.js';
 import type { NodeLink } from './dial-node.js';
@@ -58,8 +58,7 @@ function checksumMismatchFailure(link: NodeLink, sha256: string): Failure {
 export async function* snapshotChunks(link: NodeLink, sha256: string): AsyncGenerator<Uint8Array> {
   const read = (offset: number) =>
     link.call('snapshot.readBinary', { sha256, offset }, readsAhead * chunkMsMax);
-  const first = await ignoreUnknownMethod(read(0));
-  if (first === undefined) return yield* base64Chunks(link, sha256);
+  const first = await read(0);
   const chunkBytes = first.attachment.length;
   if (chunkBytes === 0) return;
   const pending = [Promise.resolve(first)];
@@ -71,18 +70,6 @@ export async function* snapshotChunks(link: NodeLink, sha256: string): AsyncGene
       pending.push(reading);
     }
     yield (await pending.shift()!).attachment;
-  }
-}
-
-/** For agents that cannot send binary frames. */
-async function* base64Chunks(link: NodeLink, sha256: string): AsyncGenerator<Uint8Array> {
-  for (let offset = 0, bytes = 1; offset < bytes;) {
-    const response = await link.call('snapshot.read', { sha256, offset }, chunkMsMax);
-    const data = Buffer.from(response.piece.data, 'base64');
-    if (data.length === 0) return;
-    yield data;
-    bytes = response.bytes;
-    offset += data.length;
   }
 }
 

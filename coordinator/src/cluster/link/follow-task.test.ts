@@ -20,7 +20,7 @@ test('a long call shows its progress, and fails once the agent cannot read its d
   expect(note).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('n0: copying'));
 });
 
-test('a long call succeeds on an older agent that reports no progress', async () => {
+test('a long call succeeds if the agent fails to report its progress', async () => {
   const task = new Promise<string>((resolve) => setImmediate(resolve, 'copied'));
-  expect(await follow(new Fault('unknownMethod', 'unknown'), task)).toBe('copied');
+  expect(await follow(new Fault('failed', 'I/O error'), task)).toBe('copied');
 });

@@ -12,7 +12,7 @@ export function followTaskProgress<T>(link: NodeLink, report: PhaseReporter, cal
   const finished = new AbortController();
   const stalled = showProgress(link, report, finished.signal).catch((error: unknown) => {
     if (error instanceof LinkError && error.kind === 'timeout') throw error;
-    // An older agent lacks the method, and a failure to reconnect also fails the call.
+    // Progress is optional, and a failure to reconnect also fails the call.
     return call;
   });
   return Promise.race([call, stalled]).finally(() => finished.abort());

@@ -1,6 +1,6 @@
 /** Uploads a file in chunks. The agent acknowledges each chunk after writing it. */
 
-import { fileChunkBytesMax, hasCapability, ignoreUnknownMethod } from '@etcd-agent/protocol';
+import { fileChunkBytesMax } from '@etcd-agent/protocol';
 import { rerunAdvice } from '../../base/advice/retry.js';
 import { Failure } from '../../base/failure.js';
 import { localDisk } from '../../base/local-disk.js';
@@ -13,7 +13,7 @@ const chunkMsMax = 60_000;
  * is modifying or deleting the file on the agent.
  */
 const stallsMax = 3;
-/** Hides the round trip, if the agent queues chunks. */
+/** Hides the round trip. */
 const chunksAheadMax = 3;
 
 /**
@@ -28,19 +28,12 @@ export async function sendFile(
   more: { readonly forLater?: true } = {},
 ): Promise<void> {
   const { sha256, bytes } = file;
-  const announced = { sha256, bytes, ...more };
-  const binary = await ignoreUnknownMethod(link.call(`${what}.beginBinary`, announced));
-  let { received } = binary ?? (await link.call(`${what}.begin`, announced));
-  const isLarge = binary !== undefined && bytes - received > fileChunkBytesMax;
-  const sendsAhead = isLarge && hasCapability((await link.call('agent.level', {})).level, 'queuedChunks');
-  const ahead = sendsAhead ? chunksAheadMax : 1;
-  const send: SendChunk = (offset, chunk) =>
-    binary === undefined
-      ? link.call(`${what}.piece`, { sha256, offset, data: chunk.toString('base64') }, chunkMsMax)
-      : link.call(`${what}.binaryPiece`, { sha256, offset, attachment: chunk }, ahead * chunkMsMax);
+  let { received } = await link.call(`${what}.beginBinary`, { sha256, bytes, ...more });
+  const send: SendChunk = (offset, attachment) =>
+    link.call(`${what}.binaryPiece`, { sha256, offset, attachment }, chunksAheadMax * chunkMsMax);
   let stalls = 0;
   while (received < bytes) {
-    const newOffset = await sendChunks(file, { from: received, ahead }, send, onProgress);
+    const newOffset = await sendChunks(file, received, send, onProgress);
     stalls = newOffset > received ? 0 : stalls + 1;
     if (stalls > stallsMax) {
       throw new Failure({
@@ -60,7 +53,7 @@ type SendChunk = (offset: number, chunk: Buffer) => Promise<{ readonly received:
 /** Stops early if the agent reports an unexpected size. Returns the size that it reported last. */
 async function sendChunks(
   file: LocalFile,
-  { from, ahead }: { readonly from: number; readonly ahead: number },
+  from: number,
   send: SendChunk,
   onProgress: (received: number) => void,
 ): Promise<number> {
@@ -72,7 +65,7 @@ async function sendChunks(
     expected += fileChunkBytesMax
   ) {
     onProgress(received);
-    for (; offset < file.bytes && pending.length < ahead; offset += fileChunkBytesMax) {
+    for (; offset < file.bytes && pending.length < chunksAheadMax; offset += fileChunkBytesMax) {
       const sending = send(offset, await file.read(offset, fileChunkBytesMax));
       // The error is thrown when this chunk's turn comes.
       sending.catch(() => {});

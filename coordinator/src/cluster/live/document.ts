@@ -41,6 +41,8 @@ export interface LiveCluster {
   readonly runningCommand: string | null;
   /** The topology's nodes in order, followed by any other etcd members. */
   readonly nodes: readonly LiveNode[];
+  /** The share of the quota from which a database is marked. */
+  readonly nearQuotaRatio: number;
   /** One entry for each ordered pair of nodes that have not been removed. */
   readonly links: readonly LiveLink[];
   /** The groups of nodes that cannot reach each other, largest first. Empty unless the network is partitioned. */
@@ -84,7 +86,13 @@ export interface LiveNode {
     readonly quotaBytes: number | null;
   } | null;
   /** `state` is the etcd service's state, or the reason why the agent is unreachable. */
-  readonly agent: { readonly connected: boolean; readonly version: string | null; readonly state: string };
+  readonly agent: {
+    readonly connected: boolean;
+    readonly version: string | null;
+    readonly state: string;
+    /** Set if the agent runs, but needs an upgrade before this coordinator can query it. */
+    readonly isTooOld?: true;
+  };
   readonly activity: LiveAgentActivity;
   readonly pendingRestart: string | null;
   /** Set while the host is drained. */

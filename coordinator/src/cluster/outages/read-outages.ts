@@ -52,9 +52,8 @@ export async function readOutages(cluster: Cluster, forMs: number): Promise<Outa
     ),
     warnings: results.flatMap(({ node, result }) => {
       if (result.kind === 'failed') return [unreadText('the outages', node, result.failure)];
-      return result.kind === 'answered' && result.value.damagedLines
-        ? [damagedLogText(node, result.value.damagedLines)]
-        : [];
+      const { damagedLines } = result.value;
+      return damagedLines ? [damagedLogText(node, damagedLines)] : [];
     }),
     hasFailedQuery: results.some(({ result }) => result.kind === 'failed'),
   };

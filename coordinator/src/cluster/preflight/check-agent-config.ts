@@ -1,16 +1,14 @@
 /** Checks the agent.yaml that is on a host's disk now. A mistake in it has no effect until the agent's next start. */
 
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { Failure } from '../../base/failure.js';
 import { requireAnswers } from '../agents/optional-query.js';
 import type { AgentConnections } from '../link/connect.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { type PreflightFinding, preflightFinding } from './findings.js';
 
-/** Returns no finding if the file is valid and in effect, or if the agent is too old to check it. */
+/** Returns no finding if the file is valid and in effect. */
 export async function checkAgentConfig({ nodeAddress, call }: NodeLink): Promise<PreflightFinding[]> {
-  const facts = await ignoreUnknownMethod(call('preflight.config', {}));
-  if (facts === undefined) return [];
+  const facts = await call('preflight.config', {});
   const { name } = nodeAddress;
   if (facts.problems.length > 0)
     return facts.problems.map((problem) =>

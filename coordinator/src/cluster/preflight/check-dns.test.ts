@@ -55,10 +55,6 @@ it('accepts loopback only if all nodes run on one machine', () => {
   expect(problems(loopback, loopback)).toHaveLength(4);
 });
 
-it('reports an agent that is too old to check DNS names', () => {
-  expect(dnsProblems([{ nodeAddress: nodes[0]!, report: undefined }])).toMatchObject([{ kind: 'oldAgent' }]);
-});
-
 it.each([
   [
     'the address that the other host uses',

@@ -1,21 +1,19 @@
 /** Pure functions that check whether the DNS names used as node addresses resolve correctly on every host. */
 import { type DnsReport, isLocalAddress } from '@etcd-agent/protocol';
-import { refusalAdvice } from '../../base/advice/refusals.js';
 import type { Remedy } from '../../base/failure.js';
 import { canonicalAddress, isDnsName, isLoopback } from '../../store/topology/addresses.js';
 import { dnsNamesOf, type NodeAddress } from '../../store/topology/node-addresses.js';
 
 export interface HostDnsLookups {
   readonly nodeAddress: NodeAddress;
-  /** Undefined if the agent is too old to resolve names. */
-  readonly report: DnsReport | undefined;
+  readonly report: DnsReport;
 }
 
 export interface DnsProblem {
   /** The node on which the problem was seen. */
   readonly node: string;
   readonly name: string;
-  readonly kind: 'oldAgent' | 'unresolved' | 'loopback' | 'differs' | 'notLocal';
+  readonly kind: 'unresolved' | 'loopback' | 'differs' | 'notLocal';
   readonly message: string;
   readonly next: string;
 }
@@ -28,13 +26,9 @@ export function dnsProblems(hosts: readonly HostDnsLookups[]): DnsProblem[] {
     hosts.every(({ nodeAddress: { address }, report }) =>
       resolvedAddresses(address, report).every(isLoopback),
     ) &&
-    new Set(hosts.map(({ report }) => report?.local.join())).size === 1;
+    new Set(hosts.map(({ report }) => report.local.join())).size === 1;
   return hosts.flatMap(({ nodeAddress, report }): DnsProblem[] => {
     const { name: node } = nodeAddress;
-    if (report === undefined) {
-      const message = 'this etcd-agent is too old to use DNS names as addresses';
-      return [{ node, name: '', kind: 'oldAgent', message, ...refusalAdvice.agentsTooOld() }];
-    }
     return report.lookups.flatMap(({ name, addresses, error }): DnsProblem[] => {
       const problem = (kind: DnsProblem['kind'], message: string, { next }: { readonly next: string }) => [
         { node, name, kind, message, next },
@@ -47,7 +41,7 @@ export function dnsProblems(hosts: readonly HostDnsLookups[]): DnsProblem[] {
           next: `on ${node}, remove ${name} from the ${addresses.find(isLoopback)} line in /etc/hosts, and add ${hostsLine(name, hosts)}`,
         });
       const owner = ownerOf(name, hosts);
-      if (owner?.report === undefined) return [];
+      if (owner === undefined) return [];
       const { local } = owner.report;
       if (addresses.every((each) => isLocalAddress(each, local))) return [];
       const advice = nameWrongAdvice({ node, name });
@@ -77,7 +71,7 @@ function ownerOf(name: string, hosts: readonly HostDnsLookups[]): HostDnsLookups
 
 /** Prefers the address that the other hosts use for the name, because its host may have several. */
 function hostsLine(name: string, hosts: readonly HostDnsLookups[]): string {
-  const own = ownerOf(name, hosts)?.report?.local.filter(isRoutable);
+  const own = ownerOf(name, hosts)?.report.local.filter(isRoutable);
   const used = hosts
     .flatMap(({ report }) => resolvedAddresses(name, report))
     .find((address) => own?.includes(address) ?? isRoutable(address));

@@ -36,7 +36,9 @@ export function hasOwnNameProblem(
 }
 
 function dnsProblemsOn(node: string, all: readonly PreflightReport[]): DnsProblem[] {
-  const hosts = all.map(({ nodeAddress, dns }) => ({ nodeAddress, report: dns?.report }));
+  const hosts = all.flatMap(({ nodeAddress, dns }) =>
+    dns === undefined ? [] : { nodeAddress, report: dns.report },
+  );
   return dnsProblems(hosts).filter((problem) => problem.node === node);
 }
 

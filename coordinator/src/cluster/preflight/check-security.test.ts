@@ -1,4 +1,4 @@
-import { Fault, type HostSecurityFacts, type SelinuxFacts, type SelinuxLabel } from '@etcd-agent/protocol';
+import type { HostSecurityFacts, SelinuxFacts, SelinuxLabel } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
 import type { NodeLink } from '../link/dial-node.js';
 import { checkHostSecurity } from './check-security.js';
@@ -23,11 +23,6 @@ function selinux(label: Partial<SelinuxLabel>, rest: Partial<SelinuxFacts> = {})
 
 it('reports nothing for a host without SELinux, firewalld, fapolicyd or FIPS mode', () => {
   expect(evaluate({})).toEqual([]);
-});
-
-it('skips the security checks if the agent is too old to support them', async () => {
-  const call = () => Promise.reject(new Fault('unknownMethod', 'preflight.security'));
-  expect(await queryHostSecurity({ nodeAddress: {}, call } as unknown as NodeLink, [], true)).toBeUndefined();
 });
 
 it('fails for a mislabeled etcd only if SELinux is enforcing', () => {
@@ -99,27 +94,16 @@ it('warns about fapolicyd, FIPS mode and a component that cannot be inspected', 
   ]);
 });
 
-it.each([
-  [11, 'ok', undefined],
-  [
-    12,
-    'warn',
-    "on a: echo 'allow perm=any all : dir=/etcds/' >/etc/fapolicyd/rules.d/70-etcd-agent.rules && systemctl restart fapolicyd",
-  ],
-])(
-  'before the first upload, fapolicyd on an agent at level %i has the result %s',
-  async (level, result, next) => {
-    const call = async (method: string, { uploadsEtcd }: { uploadsEtcd?: boolean }) =>
-      method === 'agent.level'
-        ? { level }
-        : {
-            fapolicyd: {
-              permissive: false,
-              untrusted: [],
-              ...(uploadsEtcd && { blockedDirectory: '/etcds' }),
-            },
-          };
-    const facts = await queryHostSecurity({ nodeAddress: {}, call } as unknown as NodeLink, [], true);
-    expect(evaluate(facts!)).toEqual([['fapolicyd', result, next]]);
-  },
-);
+it('warns before the first upload if fapolicyd would block it', async () => {
+  const call = async (_: string, { uploadsEtcd }: { uploadsEtcd?: boolean }) => ({
+    fapolicyd: { permissive: false, untrusted: [], ...(uploadsEtcd && { blockedDirectory: '/etcds' }) },
+  });
+  const facts = await queryHostSecurity({ nodeAddress: {}, call } as unknown as NodeLink, [], true);
+  expect(evaluate(facts)).toEqual([
+    [
+      'fapolicyd',
+      'warn',
+      "on a: echo 'allow perm=any all : dir=/etcds/' >/etc/fapolicyd/rules.d/70-etcd-agent.rules && systemctl restart fapolicyd",
+    ],
+  ]);
+});

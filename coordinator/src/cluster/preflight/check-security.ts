@@ -21,7 +21,6 @@ export function checkHostSecurity(
   reports: readonly PreflightReport[],
   isNewCluster = false,
 ): PreflightFinding[] {
-  if (facts === undefined) return [];
   const unreachable = reports
     .flatMap(({ probes }) => probes)
     .filter(({ target, outcome }) => target.node === node.name && outcome.kind === 'failed')

@@ -45,6 +45,7 @@ function goodReport(index: number): PreflightReport {
     facts: goodFacts(nodeAddress.address),
     probes,
     clock: { offsetMs: 3, uncertainMs: 1 },
+    security: { errors: [] },
   };
 }
 

@@ -61,11 +61,10 @@ export interface PreflightReport {
   readonly probes: readonly ProbeResult[];
   /** From the topology. */
   readonly quotaBackendBytes?: number | undefined;
-  /** Set if any node uses a DNS name as its address. `report` is undefined if the agent is too old to resolve names. */
-  readonly dns?: { readonly report: DnsReport | undefined } | undefined;
+  /** Set if any node uses a DNS name as its address. */
+  readonly dns?: { readonly report: DnsReport } | undefined;
   readonly clock: { readonly offsetMs: number; readonly uncertainMs: number };
-  /** Undefined if the agent is too old to report these facts. */
-  readonly security?: HostSecurityFacts | undefined;
+  readonly security: HostSecurityFacts;
   /** Errors from validating `etcd.options` against the installed etcd binary. */
   readonly optionProblems?: readonly string[];
   /** The results of the `walDir` checks, if the node has a `walDir`. */

@@ -1,6 +1,5 @@
 /** Asks the agents to resolve the DNS names that nodes use as addresses. */
 
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { dnsNamesOf, type NodeAddress } from '../../store/topology/node-addresses.js';
 import { runOnAllAgents } from '../link/connect.js';
 import type { NodeLink } from '../link/dial-node.js';
@@ -15,6 +14,6 @@ export async function resolveNodeHostnames(
   if (names.length === 0) return [];
   return runOnAllAgents(links, async ({ nodeAddress, call }) => ({
     nodeAddress,
-    report: await ignoreUnknownMethod(call('dns.resolve', { names })),
+    report: await call('dns.resolve', { names }),
   }));
 }

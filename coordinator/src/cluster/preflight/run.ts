@@ -5,20 +5,13 @@
 
 import { randomBytes } from 'node:crypto';
 import { type KeyRequest, readCertificate } from '@etcd-agent/pki';
-import {
-  type HostSecurityFacts,
-  type HostSecurityQuery,
-  hasCapability,
-  ignoreUnknownMethod,
-  type ProbeTarget,
-} from '@etcd-agent/protocol';
+import type { HostSecurityFacts, HostSecurityQuery, ProbeTarget } from '@etcd-agent/protocol';
 import { retainedCertificateAddresses } from '../../store/ca/ledger/retained-addresses.js';
 import { bindAddress } from '../../store/topology/addresses.js';
 import type { Topology } from '../../store/topology/read.js';
 import { isUploadedSource } from '../../store/topology/schema/install-settings.js';
-import { agentFeatureLevel } from '../agents/query-agents.js';
+import { runOnAgent } from '../agents/query-agents.js';
 import { withProbeListeners } from '../link/connect.js';
-import { toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { checkSourceAddress } from './check-network.js';
 import type { PreflightReport } from './findings.js';
@@ -39,16 +32,16 @@ export async function runPreflight(
   const snapshots = dir === undefined ? {} : { dir };
   return withProbeListeners(links, async () => {
     const facts = await Promise.all(
-      links.map(async (link) => {
+      links.map((link) => {
         const { nodeAddress } = link;
-        const level = await named(link, () => agentFeatureLevel(link));
-        return named(link, () =>
+        return runOnAgent(link, () =>
           link.call('preflight.begin', {
             dataDir: nodeAddress.dataDir,
             client: { host: bindAddress(nodeAddress.address), port: nodeAddress.clientPort },
             peer: { host: bindAddress(nodeAddress.peerAddress), port: nodeAddress.peerPort },
             nonce,
-            ...(hasCapability(level, 'sparedMemberPorts') && { sparesMemberPorts: true }),
+            // For 0.6.0: its agents spare the ports only on request. Stop sending the flag afterward.
+            sparesMemberPorts: true,
             ...(settings === undefined ? {} : { snapshots }),
           }),
         );
@@ -56,7 +49,7 @@ export async function runPreflight(
     );
     const probes = await Promise.all(
       links.map((link) =>
-        named(link, () => link.call('preflight.probe', { nonce, targets: targetsOf(link, links) })),
+        runOnAgent(link, () => link.call('preflight.probe', { nonce, targets: targetsOf(link, links) })),
       ),
     );
     // Test `etcd.options` only on nodes that have an etcd binary. A missing binary is reported by a separate check.
@@ -64,13 +57,13 @@ export async function runPreflight(
       links.map(async (link, index) =>
         options === undefined || facts[index]!.etcd.kind !== 'found'
           ? []
-          : (await named(link, () => link.call('etcd.tryOptions', { options }))).problems,
+          : (await runOnAgent(link, () => link.call('etcd.tryOptions', { options }))).problems,
       ),
     );
     const lookups = await resolveNodeHostnames(links);
-    const wal = await Promise.all(links.map((link) => named(link, () => checkWalDir(link))));
+    const wal = await Promise.all(links.map((link) => runOnAgent(link, () => checkWalDir(link))));
     const security = await Promise.all(
-      links.map((link) => named(link, () => queryHostSecurity(link, links, isUploadedSource(install)))),
+      links.map((link) => runOnAgent(link, () => queryHostSecurity(link, links, isUploadedSource(install)))),
     );
     const reports = links.map((link, index) => ({
       nodeAddress: link.nodeAddress,
@@ -79,7 +72,7 @@ export async function runPreflight(
       quotaBackendBytes,
       dns: lookups[index],
       clock: link.clock,
-      security: security[index],
+      security: security[index]!,
       optionProblems: optionResults[index]!,
       wal: wal[index]!,
     }));
@@ -99,7 +92,7 @@ async function withKeptAddresses(
   const { nodeAddress, facts } = report;
   if (facts.dataDir.kind !== 'ours' || checkSourceAddress(report).result === 'ok') return report;
   const link = links.find((each) => each.nodeAddress === nodeAddress)!;
-  const { present } = await named(link, () => link.call('pki.request', { key }));
+  const { present } = await runOnAgent(link, () => link.call('pki.request', { key }));
   if (present === undefined) return report;
   const all = links.map((each) => each.nodeAddress);
   const kept = retainedCertificateAddresses(
@@ -109,14 +102,6 @@ async function withKeptAddresses(
     present.addresses,
   );
   return { ...report, nodeAddress: { ...nodeAddress, ips: [...nodeAddress.ips, ...kept] } };
-}
-
-async function named<T>(link: NodeLink, act: () => Promise<T>): Promise<T> {
-  try {
-    return await act();
-  } catch (error) {
-    throw toNodeFailure(link.nodeAddress, error);
-  }
 }
 
 function targetsOf(link: NodeLink, links: readonly NodeLink[]): ProbeTarget[] {
@@ -144,18 +129,18 @@ function targetsOf(link: NodeLink, links: readonly NodeLink[]): ProbeTarget[] {
 /** Longer than the agent's own timeouts for the host's tools, so that a stuck tool produces a finding. */
 const queryMsMax = 150_000;
 
-/** Returns undefined if the agent is too old to answer. */
-export async function queryHostSecurity(
+export function queryHostSecurity(
   link: NodeLink,
   links: readonly NodeLink[],
   uploadsEtcd: boolean,
-): Promise<HostSecurityFacts | undefined> {
+): Promise<HostSecurityFacts> {
   const { address, peerAddress, agentPort, clientPort, peerPort, dataDir, walDir } = link.nodeAddress;
   const others = links.filter((other) => other !== link).map(({ nodeAddress }) => nodeAddress);
   const sources = others.map((other) => other.address);
   const query: HostSecurityQuery = {
     dataDir,
     ...(walDir === undefined ? {} : { walDir }),
+    uploadsEtcd,
     listeners: [
       { door: 'agent', host: address, port: agentPort, sources },
       { door: 'client', host: address, port: clientPort, sources },
@@ -167,9 +152,5 @@ export async function queryHostSecurity(
       },
     ],
   };
-  const facts = await ignoreUnknownMethod(link.call('preflight.security', query, queryMsMax));
-  // Few hosts run fapolicyd, so the others are spared the query for their level.
-  if (facts?.fapolicyd === undefined || !hasCapability(await agentFeatureLevel(link), 'fapolicydRules'))
-    return facts;
-  return link.call('preflight.security', { ...query, uploadsEtcd }, queryMsMax);
+  return link.call('preflight.security', query, queryMsMax);
 }

@@ -1,7 +1,6 @@
 /** Collects and evaluates the preflight facts about a node's `walDir`. */
 import { walDiskBytesMin } from '@etcd-agent/etcd';
-import { type AgentMethods, formatBytes, ignoreUnknownMethod, type RpcResult } from '@etcd-agent/protocol';
-import { refusalAdvice } from '../../base/advice/refusals.js';
+import { type AgentMethods, formatBytes, type RpcResult } from '@etcd-agent/protocol';
 import { shellQuote } from '../../base/advice/shell-quote.js';
 import type { Remedy } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
@@ -17,21 +16,18 @@ const freeWarnBytes = 1024 ** 3;
 export async function checkWalDir({ call, nodeAddress }: NodeLink): Promise<PreflightFinding[]> {
   const { dataDir, walDir } = nodeAddress;
   if (walDir === undefined) return [];
-  const facts = await ignoreUnknownMethod(call('preflight.wal', { dataDir, walDir }));
+  const facts = await call('preflight.wal', { dataDir, walDir });
   return evaluateWalDir({ ...nodeAddress, walDir }, facts);
 }
 
-/** `facts` is undefined if the agent is too old to support `walDir`. */
 function evaluateWalDir(
   nodeAddress: Pick<NodeAddress, 'name'> & { readonly walDir: string },
-  facts: RpcResult<AgentMethods, 'preflight.wal'> | undefined,
+  facts: RpcResult<AgentMethods, 'preflight.wal'>,
 ): PreflightFinding[] {
   const { name: node, walDir } = nodeAddress;
   const fail = (message: string, advice: { readonly next?: string | undefined }) => [
     preflightFinding(nodeAddress, 'wal-dir', 'fail', message, advice),
   ];
-  if (facts === undefined)
-    return fail('the agent is too old to support walDir', refusalAdvice.agentsTooOld());
   if (facts.kind === 'unmounted') return fail(facts.why, walDiskUnmountedAdvice({ node, walDir }));
   if (facts.kind === 'foreign')
     return fail(facts.why, {

@@ -1,8 +1,5 @@
-import { once } from 'node:events';
-import type { AddressInfo } from 'node:net';
-import { createServer } from 'node:tls';
 import { serialsOf } from '@etcd-agent/pki';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 import {
   addRevocations,
   readLedger,
@@ -10,11 +7,9 @@ import {
   updateLedger,
 } from '../../store/ca/ledger/ledger.js';
 import { certifiedCluster } from '../../testing/certified-cluster.js';
-import { fakeLink } from '../../testing/fake-agents.js';
 import { failingCall } from '../../testing/fake-node.js';
-import { loopbackCredentials } from '../../testing/grpc-server.js';
 import { threeNodeTopology } from '../../testing/topologies.js';
-import { isNodeInLedger, recordInstalledCertificates, revokeRemovedNodeCertificates } from './node-ledger.js';
+import { isNodeInLedger, revokeRemovedNodeCertificates } from './node-ledger.js';
 import { enforceRevocations, syncRevocations } from './revocation.js';
 
 it("records only leaf certificates from the cluster's CAs, so that an agent cannot have a CA revoked", async () => {
@@ -73,33 +68,4 @@ it('revokes a removed node after an earlier one was revoked', async () => {
     await revokeRemovedNodeCertificates(state);
   }
   expect((await readLedger(state)).revoked.etcd).toHaveLength(3);
-});
-
-it.each([
-  ['the server and peer certificates', true],
-  ['the peer certificate if the handshake fails', false],
-])('for an older agent, records %s', async (_, isServing) => {
-  const {
-    state,
-    cluster,
-    nodes: [node],
-  } = await certifiedCluster();
-  const address = { ...node.address, address: '127.0.0.1' };
-  const { key, cert } = await loopbackCredentials(cluster);
-  const server = createServer(isServing ? { key, cert } : {}, (socket) =>
-    socket.on('error', () => {}).resume(),
-  );
-  await once(server.listen(0, address.address), 'listening');
-  onTestFinished(() => void server.close());
-  const { peer } = node.certificates;
-  const link = fakeLink(
-    { ...address, clientPort: (server.address() as AddressInfo).port },
-    { 'pki.request': () => ({ present: { peer } }) as never },
-  );
-  await updateLedger(state, () => ({ certificates: [] }));
-  await recordInstalledCertificates(state, [link]);
-  expect((await readLedger(state)).certificates).toMatchObject([
-    ...(isServing ? [{ node: 'n0', list: 'etcd', serial: serialsOf(cert)[0] }] : []),
-    { node: 'n0', list: 'peer', serial: serialsOf(peer)[0] },
-  ]);
 });

@@ -3,11 +3,7 @@
  * revokes the certificates of removed hosts.
  */
 
-import { once } from 'node:events';
-import { connect } from 'node:tls';
 import { isIssuedBy, readCertificate } from '@etcd-agent/pki';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
-import { readAdminCredentials } from '../../store/ca/authority.js';
 import {
   type LedgerEntry,
   type RevocationListName,
@@ -24,8 +20,6 @@ import { openCluster, readClusterRecord } from '../record/open-cluster.js';
 
 type Installed = { readonly list: RevocationListName; readonly pem: string }[];
 
-const handshakeMsMax = 3_000;
-
 /** Whether the ledger lists both the node's server certificate and its agent's client certificate. */
 export function isNodeInLedger({ certificates }: LedgerRecord, name: string): boolean {
   const entries = certificates.filter(({ node, list }) => node === name && list === 'etcd');
@@ -34,7 +28,7 @@ export function isNodeInLedger({ certificates }: LedgerRecord, name: string): bo
 
 /**
  * Adds the nodes' installed certificates to the certificate ledger, skipping unreachable nodes. The ledger may lack
- * certificates that were issued by an earlier release or from another copy of the state directory.
+ * certificates that were issued before format 4 or from another copy of the state directory.
  */
 export async function recordInstalledCertificates(
   state: StateDir,
@@ -42,7 +36,7 @@ export async function recordInstalledCertificates(
 ): Promise<void> {
   const responded = await collectAnswers(links, 'the installed certificates', async (link) => {
     const verified: Installed = [];
-    for (const { list, pem } of (await installedOn(link)) ?? (await visibleOn(state, link))) {
+    for (const { list, pem } of await installedOn(link)) {
       const { known } = await readAuthority(state, list, new Date(), true);
       if (isIssuedBy(pem, known) && !readCertificate(pem).isCA) verified.push({ list, pem });
     }
@@ -84,7 +78,7 @@ export async function revokePreviousHostCertificates(
   links: readonly NodeLink[],
 ): Promise<void> {
   const responded = await collectAnswers(links, 'the installed certificates', installedOn);
-  for (const { nodeAddress, value = [] } of responded) {
+  for (const { nodeAddress, value } of responded) {
     const keys = value.map(({ pem }) => readCertificate(pem).publicKeySha256);
     if (keys.length > 0)
       await revokeLedgerEntries(
@@ -94,28 +88,9 @@ export async function revokePreviousHostCertificates(
   }
 }
 
-/** Returns the node's installed certificates, or undefined if its agent is too old to report them. */
-async function installedOn(link: NodeLink): Promise<Installed | undefined> {
-  const response = await ignoreUnknownMethod(link.call('pki.installed', {}));
-  return response && certificateLedgerEntries(response.certificates ?? {});
-}
-
-/**
- * Collects a node's certificates when its agent is too old to report all of them. The agent reports only the peer
- * certificate, so we get the server certificate from a TLS handshake with etcd. The agent's client certificate is not
- * available.
- */
-async function visibleOn(state: StateDir, link: NodeLink): Promise<Installed> {
-  const { key } = (await openCluster(state.path)).topology.pkiSettings.leaf;
-  const { present } = await link.call('pki.request', { key });
-  const { address: host, clientPort: port } = link.nodeAddress;
-  const socket = connect({ host, port, ...(await readAdminCredentials(state)) }).on('error', () => {});
-  const etcd = await once(socket, 'secureConnect', { signal: AbortSignal.timeout(handshakeMsMax) }).then(
-    () => socket.getPeerX509Certificate()?.toString(),
-    () => undefined,
-  );
-  socket.destroy();
-  return certificateLedgerEntries({ etcd, peer: present?.peer });
+async function installedOn(link: NodeLink): Promise<Installed> {
+  const { certificates } = await link.call('pki.installed', {});
+  return certificateLedgerEntries(certificates ?? {});
 }
 
 export function certificateLedgerEntries(

@@ -1,7 +1,6 @@
-import { generateKey, revokedSerials, serialsOf } from '@etcd-agent/pki';
-import { Fault, type Revocations } from '@etcd-agent/protocol';
-import { beforeEach, describe, expect, it } from 'vitest';
-import { appendAuditEntry } from '../../store/audit/audit.js';
+import { generateKey, serialsOf } from '@etcd-agent/pki';
+import type { Revocations } from '@etcd-agent/protocol';
+import { beforeEach, expect, it } from 'vitest';
 import { createAuthorities, createOperatorCsr } from '../../store/ca/authority.js';
 import { issueOperatorCertificate } from '../../store/ca/issue.js';
 import {
@@ -40,17 +39,11 @@ function receive(serials: unknown) {
   return {};
 }
 
-const current = (lists: Revocations | null) =>
-  fakeLink(cluster.nodeAddresses[0]!, {
+const agentWith = (lists: Revocations | null, index = 0) =>
+  fakeLink(cluster.nodeAddresses[index]!, {
     'pki.revocations': () => ({ lists }),
     'pki.revoke': ({ etcd }) => receive(etcd),
   });
-const older = (generation = 3) =>
-  fakeLink(
-    cluster.nodeAddresses[1]!,
-    { 'pki.revoked': ({ etcd }) => receive(revokedSerials(Buffer.from(etcd, 'base64'))) },
-    generation,
-  );
 
 async function recordedFor(...nodes: string[]): Promise<string> {
   const { pkiSettings } = cluster.topology;
@@ -66,9 +59,11 @@ async function recordedFor(...nodes: string[]): Promise<string> {
   return pem;
 }
 
-it('merges the revoked serial numbers known to the coordinator and the agents, and sends them to current and older agents', async () => {
+it('merges the revoked serial numbers known to the coordinator and the agents, and sends them to all agents', async () => {
   await addRevocations(state, { etcd: ['01'] });
-  expect(await syncRevocations(state, [current({ etcd: ['02'], peer: [] }), older()])).toEqual([]);
+  expect(await syncRevocations(state, [agentWith({ etcd: ['02'], peer: [] }), agentWith(null, 1)])).toEqual(
+    [],
+  );
   expect(sent).toEqual([
     ['01', '02'],
     ['01', '02'],
@@ -76,41 +71,19 @@ it('merges the revoked serial numbers known to the coordinator and the agents, a
 });
 
 it('sends empty revocation lists only to a member that is about to start and has none', async () => {
-  await syncRevocations(state, [current(null)]);
-  await syncRevocations(state, [current({ etcd: [], peer: [] }), older()], ['n0', 'n1']);
+  await syncRevocations(state, [agentWith(null)]);
+  await syncRevocations(state, [agentWith({ etcd: [], peer: [] })], ['n0']);
   expect(sent).toEqual([]);
-  await syncRevocations(state, [current(null), older(0)], ['n0', 'n1']);
-  expect(sent).toEqual([[], []]);
+  await syncRevocations(state, [agentWith(null), agentWith(null, 1)], ['n0']);
+  expect(sent).toEqual([[]]);
 });
 
-it('without a usable CA key, revocations still reach an up-to-date agent, and an older agent is reported as not updated', async () => {
+it('without a usable CA key, revocations still reach the agents', async () => {
   for (const file of ['etcd-root-ca-key.pem', 'peer-ca-key.pem'])
     await state.writeJson({ program: ['false'] }, 'ca', file);
   await addRevocations(state, { etcd: ['01'] });
-  expect(await syncRevocations(state, [current(null), older()])).toMatchObject([
-    { nodeAddress: { name: 'n1' } },
-  ]);
+  expect(await syncRevocations(state, [agentWith(null)])).toEqual([]);
   expect(sent).toEqual([['01']]);
-});
-
-describe('an older agent that needs revocation lists signed by the coordinator', () => {
-  beforeEach(async () => void (await addRevocations(state, { etcd: ['01'] })));
-
-  it('is reported if it rejects a list from an unknown signer, and gets that list exactly once on later runs', async () => {
-    const refusing = fakeLink(cluster.nodeAddresses[1]!, {
-      'pki.revoked': () => Promise.reject(new Fault('refused', 'unknown signer')),
-    });
-    expect(await syncRevocations(state, [refusing])).toHaveLength(1);
-    await syncRevocations(state, [older()]);
-    await syncRevocations(state, [older()], ['n1']);
-    expect(sent).toEqual([['01']]);
-  });
-
-  it("is reported and gets no list if the coordinator's state directory was imported", async () => {
-    await appendAuditEntry(state, { action: 'state import', outcome: 'ok' });
-    expect(await syncRevocations(state, [older()], ['n1'])).toHaveLength(1);
-    expect(sent).toEqual([]);
-  });
 });
 
 it('revokes the leftover certificates of a removed node, except those shared with another node or the operator', async () => {
@@ -119,7 +92,7 @@ it('revokes the leftover certificates of a removed node, except those shared wit
   await recordCertificates(state, { node: 'gone' }, [
     { list: 'etcd', pem: (await state.text('admin', 'etcd-client.pem'))! },
   ]);
-  await syncRevocations(state, [current(null)]);
+  await syncRevocations(state, [agentWith(null)]);
   expect(sent).toEqual([serialsOf(own)]);
   await expect(assertNotRevoked(state, 'etcd', own, 'gone')).rejects.toMatchObject({
     parts: { exit: 'refused' },
@@ -133,7 +106,6 @@ it('after a host is reinstalled, revokes its previous certificates but not its c
   const certificates = { etcd: pem, peer: pem, etcdCa: pem, peerCa: pem };
   await revokePreviousHostCertificates(state, [
     fakeLink(cluster.nodeAddresses[0]!, { 'pki.installed': () => ({ certificates }) }),
-    older(),
   ]);
   expect((await readLedger(state)).revoked.etcd).toEqual(serialsOf(previous));
 });

@@ -3,7 +3,6 @@
  * directions and never removed.
  */
 import type { Revocations } from '@etcd-agent/protocol';
-import { ignoreUnknownMethod } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 import { revokeAbandonedCrossCertificates } from '../../store/ca/ledger/abandoned.js';
@@ -12,7 +11,6 @@ import type { StateDir } from '../../store/state/state-dir.js';
 import { type FailedAgent, queryAgents } from '../agents/query-agents.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { isNodeInLedger, recordInstalledCertificates, revokeRemovedNodeCertificates } from './node-ledger.js';
-import { sendSignedCrls } from './signed-crls.js';
 
 /**
  * Syncs the CRLs with the agents and returns the agents that could not be updated. Writes nothing if the CRLs already
@@ -30,34 +28,34 @@ export async function syncRevocations(
   await revokeRemovedNodeCertificates(state);
   await revokeAbandonedCrossCertificates(state);
   const { revoked, agents, silent } = await learnRevocations(state, members);
-  // Earlier releases did not record the certificates they issued. Read those certificates from the nodes and record
-  // them now, because this is no longer possible once a host has failed permanently.
-  const ledger = await readLedger(state);
-  const unrecorded = agents.filter(
-    ({ link, lists }) => lists !== undefined && !isNodeInLedger(ledger, link.nodeAddress.name),
-  );
-  await recordInstalledCertificates(
+  await recordOldFormatCertificates(
     state,
-    unrecorded.map(({ link }) => link),
+    agents.map(({ link }) => link),
   );
-  const behind = agents.flatMap(({ link, lists }) =>
-    lists !== undefined && (lacksAny(lists, revoked) || (lists === null && isStarting(link))) ? [link] : [],
-  );
-  const older = agents.flatMap(({ link, lists }) => (lists === undefined ? [link] : []));
+  const behind = agents
+    .filter(({ link, lists }) => lacksAny(lists, revoked) || (lists === null && isStarting(link)))
+    .map(({ link }) => link);
   const sent = await queryAgents({ links: behind, failures: silent }, (link) =>
     link.call('pki.revoke', revoked),
   );
-  return [...sent.unreachable, ...(await sendSignedCrls(state, older))];
+  return sent.unreachable;
 }
 
 /**
- * Merges the agents' revocations into the state directory. In the result, `lists` is null if an agent has no revocation
- * lists, and undefined if the agent is too old to report them.
+ * Formats 1 to 3 had no ledger. Reads the missing certificates from the nodes now, because that is no longer possible
+ * once a host has failed permanently.
  */
+async function recordOldFormatCertificates(state: StateDir, links: readonly NodeLink[]): Promise<void> {
+  const ledger = await readLedger(state);
+  const unrecorded = links.filter(({ nodeAddress }) => !isNodeInLedger(ledger, nodeAddress.name));
+  await recordInstalledCertificates(state, unrecorded);
+}
+
+/** Merges the agents' revocations into the state directory. In the result, `lists` is null if an agent has none. */
 async function learnRevocations(state: StateDir, links: readonly NodeLink[]) {
   const { responded, unreachable } = await queryAgents({ links, failures: [] }, async (link) => ({
     link,
-    lists: (await ignoreUnknownMethod(link.call('pki.revocations', {})))?.lists,
+    lists: (await link.call('pki.revocations', {})).lists,
   }));
   const agents = responded.map(({ value }) => value);
   return {

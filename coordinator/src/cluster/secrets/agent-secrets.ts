@@ -42,7 +42,7 @@ export function secretDigest<C extends SecretConfig>(secret: AgentSecret<C>, con
   return createHash('sha256').update(secret.text(config)).digest('hex');
 }
 
-/** Returns the agents that do not have exactly this configuration, including those too old to have any. */
+/** Returns the agents that do not have exactly this configuration. */
 export function agentsWithOutdatedSecret<C extends SecretConfig>(
   secret: AgentSecret<C>,
   config: C,

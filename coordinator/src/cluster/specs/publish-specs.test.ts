@@ -148,14 +148,6 @@ describe("publishing each node's configuration (spec) to the agents", () => {
     expect(sent.map(({ node }) => node)).toEqual(['n0', 'n1']);
     expect(missed.map(({ failure }) => failure.parts.next)).toEqual(['coordinator bootstrap']);
   });
-
-  it('suggests both an upgrade and a replacement if an older agent has no spec and no replacement is recorded', async () => {
-    const { cluster, record, links } = await setUp([3, 3, 0]);
-    const { missed } = await publishSpecs(cluster, record, fakeConnections(links));
-    expect(missed[0]?.failure.parts.next).toMatch(
-      /upgrade the etcd-agent package on n2, .*\nif the host was reinstalled .*\nwithout ssh: coordinator token n2 --replace/,
-    );
-  });
 });
 
 async function upgraded() {

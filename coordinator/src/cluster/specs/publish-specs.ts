@@ -4,20 +4,15 @@
  * agents that missed the last update.
  */
 
-import { hasCapability, ignoreUnknownMethod, type MemberSpec } from '@etcd-agent/protocol';
-import { suggestedApplyCommand, suggestedStageCommand } from '../../base/advice/apply-commands.js';
+import type { MemberSpec } from '@etcd-agent/protocol';
+import { suggestedStageCommand } from '../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { currentEtcdVersion } from '../agents/etcd-versions.js';
 import { collectAnswers } from '../agents/optional-query.js';
-import {
-  type AgentResponses,
-  agentFeatureLevel,
-  type FailedAgent,
-  queryAgents,
-} from '../agents/query-agents.js';
+import { type AgentResponses, type FailedAgent, queryAgents } from '../agents/query-agents.js';
 import type { AgentConnections } from '../link/connect.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { enrolledNodes } from '../link/node-records.js';
@@ -71,9 +66,7 @@ export async function publishSpecs(
   const isNew =
     specDigests(unpinned).specsSha256 !== record.specsSha256 ||
     (await refuseLostRace(cluster, record, connections)).rivals.length > 0;
-  const inputs = isNew
-    ? { ...unpinned, record: await withKeyPins(cluster, record, connections.links) }
-    : unpinned;
+  const inputs = isNew ? { ...unpinned, record: withKeyPins(cluster, record, connections.links) } : unpinned;
   const next = isNew
     ? { ...inputs.record, ...specDigests(inputs), generation: record.generation + 1 }
     : record;
@@ -97,18 +90,16 @@ export async function publishSpecs(
   };
 }
 
-/** Pins the agents' keys once all agents support that. A host that is reverted to before a renewal then accepts its peers. */
-export async function withKeyPins<Pinned extends SpecInputs['record']>(
+/** Pins the agents' keys once all agents are connected. A host that is reverted to before a renewal then accepts its peers. */
+export function withKeyPins<Pinned extends SpecInputs['record']>(
   { nodeAddresses }: Cluster,
   record: Pinned,
   links: readonly NodeLink[],
-): Promise<Pinned> {
+): Pinned {
   const isConnected = ({ name }: NodeAddress) => links.some(({ nodeAddress }) => nodeAddress.name === name);
   if (record.pinsKeys || record.underWay || !desiredNodes(nodeAddresses, record).every(isConnected))
     return record;
-  const responded = await collectAnswers(links, 'the feature level', agentFeatureLevel);
-  const supporting = responded.filter(({ value }) => hasCapability(value, 'keyPins'));
-  return supporting.length === links.length ? { ...record, pinsKeys: true } : record;
+  return { ...record, pinsKeys: true };
 }
 
 /** Describes what the agents with these specs have missed. A missed restore is not included. */
@@ -138,12 +129,7 @@ export function nodesWithLostSpec(record: ClusterRecord, { links }: AgentConnect
 }
 
 async function restoreSpec({ state }: Cluster, link: NodeLink, spec: MemberSpec): Promise<void> {
-  if ((await ignoreUnknownMethod(link.call('spec.restore', { spec }))) === undefined)
-    throw new Failure({
-      exit: 'refused',
-      what: `${spec.node} has lost its configuration, and its agent is too old to receive it again`,
-      next: `if it still has its data: upgrade the etcd-agent package on ${spec.node}, then ${suggestedApplyCommand()}\n${refusalAdvice.hostReinstalled(spec).next}`,
-    });
+  await link.call('spec.restore', { spec });
   // Revocations skip an agent while it has no spec.
   const configured = { ...link, hello: { ...link.hello, generation: spec.generation } };
   const [missed] = await syncRevocations(state, [configured]);

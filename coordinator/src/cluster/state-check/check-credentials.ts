@@ -1,8 +1,10 @@
 /** Checks the CAs, certificates and keys of a state directory. An expired certificate is not damaged. */
+
 import { parseLogin } from '@etcd-agent/etcd';
 import { isCertificateFile, isIntactCaBundle, isIntactChain, isKeyPair, isPrivateKey } from '@etcd-agent/pki';
 import { signerIn } from '../../store/ca/signing-authority.js';
 import type { DamagedFile } from '../../store/state/damaged-file.js';
+import { oldFormatNextKeyFile } from '../../store/state/old-formats.js';
 import type { StateFiles } from '../../store/state/state-encryption.js';
 
 /** Only issuing a certificate needs these keys, so an operator may keep them offline. */
@@ -36,8 +38,7 @@ function checkPair(
   const path = `${base}-key.pem`;
   const key = files[path];
   if (key === undefined) return optionalKeyFiles.includes(path) ? [] : [{ path, why: 'it is missing' }];
-  // In format 2, an interrupted rotation leaves the matching key in a second file.
-  const keys = [key, files[`${base}-next-key.pem`] ?? ''];
+  const keys = [key, files[oldFormatNextKeyFile(base)] ?? ''];
   if (keys.some((each) => signerIn(each).length > 0 || isKeyPair(certificate, each))) return [];
   return [
     { path, why: isPrivateKey(key) ? `it does not match ${base}.pem` : 'it is not a valid private key' },

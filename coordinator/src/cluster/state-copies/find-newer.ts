@@ -60,7 +60,7 @@ export async function findNewerCopies(
   const { links, failures } = await connectPromptly(cluster);
   try {
     const responses = await queryAgents({ links, failures }, (link) => readAgentCopy(link, cluster.state));
-    const found = responses.responded.flatMap(({ value }) => value ?? []);
+    const found = responses.responded.map(({ value }) => value);
     const outdatedCa = failures.find(({ failure }) => failure instanceof OutdatedCaFailure)?.failure;
     return {
       newer: planPush(await readDigestedFiles(cluster.state), found).newer,

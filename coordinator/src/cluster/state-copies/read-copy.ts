@@ -1,6 +1,6 @@
 /** Reads a copy of the state, so that `plan-sync.ts` can compare it with the state directory. */
 import { ignoreErrors } from '@etcd-agent/platform';
-import { ignoreUnknownMethod, type StateVersion } from '@etcd-agent/protocol';
+import type { StateVersion } from '@etcd-agent/protocol';
 import { Failure } from '../../base/failure.js';
 import { readBackupKey } from '../../store/state/backup-key.js';
 import type { FoundCopy, StateCopy } from '../../store/state/plan/plan-sync.js';
@@ -20,11 +20,9 @@ export interface AgentStateCopy extends FoundCopy {
 
 export const copyCallMsMax = 10_000;
 
-/** Returns undefined for an older agent. Fetches the copy only if the state directory does not know its version. */
-export async function readAgentCopy(link: NodeLink, state: StateDir): Promise<AgentStateCopy | undefined> {
-  const described = await ignoreUnknownMethod(link.call('stateCopy.describe', {}, copyCallMsMax));
-  if (described === undefined) return undefined;
-  const label = described.version;
+/** Fetches the copy only if the state directory does not know its version. */
+export async function readAgentCopy(link: NodeLink, state: StateDir): Promise<AgentStateCopy> {
+  const { version: label } = await link.call('stateCopy.describe', {}, copyCallMsMax);
   const found = (copy: StateCopy) => ({ holder: link.nodeAddress.name, label, copy });
   // A command in this directory records a version before sending it, so this order never mistakes it for another's.
   if (label !== null && includesVersion(historyOf(await readDigestedFiles(state)), label))

@@ -107,7 +107,7 @@ test('watch mode is degraded only if it withholds a repair', () => {
   expect(verdictOf(reporting({ policy, waiting }, { rejoinHashDiffers: dayMs }))).toBe('degraded');
 });
 
-test('an older agent reports no durations, so only its conditions without a delay count', () => {
+test('if the durations cannot be read, only the conditions without a delay count', () => {
   expect(verdictOf(reporting({ waiting: [{ rule: 'dnsFailure', reason: '' }] }))).toBe('ok');
   expect(verdictOf(reporting({ waiting: [{ rule: 'lowDiskSpace', reason: '' }] }))).toBe('degraded');
 });

@@ -20,7 +20,7 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import { queryOptional } from '../agents/optional-query.js';
 import { connectToAgents, type FailedAgent } from '../agents/query-agents.js';
 import type { AgentConnections } from '../link/connect.js';
-import { isNotEnrolled, SlowAgentFailure, toNodeFailure } from '../link/dial-error.js';
+import { AgentTooOldFailure, isNotEnrolled, SlowAgentFailure, toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { OutdatedCaFailure } from '../link/missed-rotation.js';
 import { queryOutages, recentOutagesMs } from '../outages/read-outages.js';
@@ -58,7 +58,10 @@ export interface AgentFailure extends FailureDetails {
     | 'slow'
     | 'notEnrolled'
     | 'stateDamaged'
+    | 'tooOld'
     | 'other';
+  /** Set for the kind `tooOld`. */
+  readonly version?: string;
   /** Set if the agent responds but cannot observe its host, as with a stalled disk. */
   readonly healing?: HealStatus | undefined;
 }
@@ -130,7 +133,7 @@ export async function viewAgents(
       name,
       address: `${address.includes(':') ? `[${address}]` : address}:${agentPort}`,
       connected: observation !== undefined,
-      version: links.find(({ hello }) => hello.node === name)?.hello.version ?? null,
+      version: links.find(({ hello }) => hello.node === name)?.hello.version ?? failure?.version ?? null,
       state: observation === undefined ? failure!.what : describeService(observation),
       pendingRestart: observation?.pendingRestart ?? null,
     };
@@ -161,7 +164,9 @@ export async function viewAgents(
 }
 
 function agentFailure({ nodeAddress, failure }: FailedAgent): AgentFailure {
-  return { node: nodeAddress.name, kind: failureKind(failure), ...failure.parts };
+  const known = { node: nodeAddress.name, ...failure.parts };
+  if (failure instanceof AgentTooOldFailure) return { ...known, kind: 'tooOld', version: failure.version };
+  return { ...known, kind: failureKind(failure) };
 }
 
 function failureKind(failure: Failure): AgentFailure['kind'] {
@@ -178,13 +183,13 @@ function failureKind(failure: Failure): AgentFailure['kind'] {
 
 type OptionalQuery = <T>(fact: OptionalFact, query: (link: NodeLink) => Promise<T>) => Promise<T | undefined>;
 
-/** The queries return undefined if the agent is too old. They also do so if they fail, which they add to `unread`. */
+/** A query that fails returns undefined, and is added to `unread`. */
 function optionalQueries(link: NodeLink, unread: UnreadFact[]): OptionalQuery {
   return async (fact, query) => {
     const result = await queryOptional(link, query);
-    if (result.kind === 'failed')
-      unread.push({ fact, node: link.nodeAddress.name, why: result.failure.parts.what });
-    return result.kind === 'answered' ? result.value : undefined;
+    if (result.kind === 'answered') return result.value;
+    unread.push({ fact, node: link.nodeAddress.name, why: result.failure.parts.what });
+    return undefined;
   };
 }
 

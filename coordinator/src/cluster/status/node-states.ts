@@ -55,7 +55,7 @@ export function nodeStates(facts: ClusterStatusInputs, isFull: boolean): NodeSta
   const commits = observed?.endpoints.some((each) => each.commits) === true;
   const hasQuorum = commits || nodes.some(({ serves }) => serves);
   return nodes.map((node) => {
-    // A report can be seconds old, and an older agent takes a slow cluster for one without a quorum.
+    // A report can be seconds old.
     const isRefuted = (wait: WaitReason): boolean => {
       if (wait.rule === 'readsTimeOut') return !hasQuorum || (node.serves && !reportsCommits(wait));
       if (wait.rule === 'quorumLost') return node.serves || commits;

@@ -36,8 +36,13 @@ export function statusHeadline(diagnosis: Diagnosis): StatusHeadline {
     };
   if (exit === 'identity')
     return { label: 'TLS FAILURE', state: 'etcd is running, but its quorum cannot be checked', findings: [] };
-  if (exit === 'unreachable')
-    return { state: 'all members and agents are unreachable from this host', findings: [] };
+  if (exit === 'unreachable') {
+    const hasOldAgent = diagnosis.nodes.some(({ failure }) => failure?.kind === 'tooOld');
+    return {
+      state: `all members ${hasOldAgent ? '' : 'and agents '}are unreachable from this host`,
+      findings: [],
+    };
+  }
   if (diagnosis.isQuorumDisputed)
     return { state: 'the quorum is unknown: this host and the agents disagree', findings: [] };
   if (verdict === 'unknown')

@@ -148,7 +148,7 @@ export function monitorExportCommand({ name, directory = 'DIR' }: MonitorCertifi
   return `monitoring export ${shellQuote(directory)}${name === defaultMonitorName ? '' : ` --name ${name}`}`;
 }
 
-/** Returns the nodes that Prometheus cannot verify, because an earlier release issued their agent certificates. */
+/** Returns the nodes that Prometheus cannot verify, because they have old-format agent certificates (formats 1 to 7). */
 export function nodesWithoutServerName(
   links: readonly { readonly certificate: string; readonly nodeAddress: NodeAddress }[],
 ): string[] {

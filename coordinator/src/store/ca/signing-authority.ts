@@ -2,6 +2,7 @@
  * Stores each CA as a certificate file and a key file, plus a cross-certificate file during a rotation. Key files have
  * mode 0600 and are never sent to other hosts.
  */
+
 import {
   type Authority,
   chainToRoot,
@@ -17,6 +18,7 @@ import { refusalAdvice } from '../../base/advice/refusals.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../base/failure.js';
 import { Failure } from '../../base/failure.js';
+import { oldFormatNextKeyFile } from '../state/old-formats.js';
 import type { StateDir } from '../state/state-dir.js';
 import { parseJson } from '../state/state-dir.js';
 import type { Signer } from '../topology/schema/pki-settings.js';
@@ -29,18 +31,14 @@ interface AuthorityFiles {
   readonly certificate: string;
   readonly key: string;
   readonly chain: string;
-  /**
-   * The name of the replacement key file. This file exists only if a CA rotation was interrupted under version 2 of the
-   * state format.
-   */
-  readonly nextKey: string;
+  readonly oldFormatKey: string;
 }
 
 const filesOf = (base: string): AuthorityFiles => ({
   certificate: `${base}.pem`,
   key: `${base}-key.pem`,
   chain: `${base}-chain.pem`,
-  nextKey: `${base}-next-key.pem`,
+  oldFormatKey: oldFormatNextKeyFile(base),
 });
 
 const files: Readonly<Record<AuthorityName, AuthorityFiles>> = {
@@ -79,7 +77,7 @@ export async function readAuthority(
   now: Date,
   mayBeExpired = false,
 ): Promise<SigningAuthority> {
-  const { certificate: certificateFile, key: keyFile, chain: chainFile, nextKey } = files[name];
+  const { certificate: certificateFile, key: keyFile, chain: chainFile, oldFormatKey } = files[name];
   const [known, stored, chain = ''] = await Promise.all(
     [certificateFile, keyFile, chainFile].map((file) => state.text('ca', file)),
   );
@@ -102,7 +100,7 @@ export async function readAuthority(
     const certificate = certificates[0]!;
     const read = readCertificate(certificate);
 
-    const keys = [stored, await state.text('ca', nextKey)].flatMap((text) => text ?? []);
+    const keys = [stored, await state.text('ca', oldFormatKey)].flatMap((text) => text ?? []);
     const key = keys.find((each) => isKeyPair(certificate, each));
     const signer = key === undefined ? keys.reverse().flatMap(signerIn)[0] : undefined;
     if (signer === undefined && !keys.some(isPrivateKey))
@@ -136,8 +134,7 @@ export async function readAuthority(
     const rotation = await readRotation(state);
     const isDroppingPreviousCa = rotation !== undefined && rotationStageOf(rotation) === 'dropping';
     // Use the stored cross-certificate only if it certifies a key in the current chain; otherwise it is left over from
-    // a retired key. Check the whole chain, not just the root, because version 2 of the state format cross-signed the
-    // signing CA.
+    // a retired key. An old-format chain (format 2) cross-signs the signing CA, so check the whole chain and not just the root.
     const cross = chain !== '' && path.map(caKeyId).includes(caKeyId(chain)) ? chain : '';
     // An adopted cluster may trust intermediate CAs directly, so its applications may not send them.
     const adopted = name === 'agent' ? [] : ((await readAdoptedPki(state))?.previous[name] ?? []);
@@ -183,10 +180,10 @@ export async function saveAuthority(
   authority: Authority,
   cross?: string,
 ): Promise<void> {
-  const { key, chain, nextKey } = files[name];
+  const { key, chain, oldFormatKey } = files[name];
   await state.write(authority.key, 'ca', key);
   await saveCaBundle(state, name, authority.certificate);
-  await state.remove('ca', nextKey);
+  await state.remove('ca', oldFormatKey);
   if (cross === '') await state.remove('ca', chain);
   else if (cross !== undefined) await state.write(cross, 'ca', chain);
 }

@@ -111,7 +111,7 @@ export const clusterRecordSchema = z.strictObject({
       quorum: z.int().min(1),
     })
     .optional(),
-  /** Revision history across all restores; see `from-snapshot/plan/revisions.ts`. Older coordinators omit this field. */
+  /** Revision history across all restores; see `from-snapshot/plan/revisions.ts`. An old-format record (format 1) lacks it. */
   revisions: z
     .strictObject({
       highest: uint64Schema,
@@ -163,7 +163,7 @@ export const rotationRecordSchema = z.strictObject({
     peer: sha256Schema.optional(),
     agent: sha256Schema.optional(),
   }),
-  /** The current stage of the rotation. Version 2 of the state format did not record it. */
+  /** The current stage of the rotation. If it is absent, see `oldFormatRotationStage`. */
   stage: z
     .enum(['trusting', 'issuing', 'restarting', 'overlapping', 'dropping', 'finishing', 'aborting'])
     .optional(),
@@ -173,7 +173,7 @@ export const rotationRecordSchema = z.strictObject({
   rekeyed: z.array(nameSchema).optional(),
   /** Set if the rotation waits for `--finish` only so that monitor certificates can be replaced. */
   monitored: z.literal(true).optional(),
-  /** Progress flags that version 2 of the state format used instead of `stage`. They still appear in `status -o json`. */
+  /** Progress flags that format 2 used instead of `stage`. They still appear in `status -o json`. */
   exchanged: z.literal(true).optional(),
   finishing: z.literal(true).optional(),
 });
@@ -216,10 +216,7 @@ export const ledgerRecordSchema = z.strictObject({
   revoked: revocationsSchema,
   /** Serial numbers of the cross-certificates left behind by aborted CA rotations. */
   abandoned: revocationsSchema.optional(),
-  /**
-   * The length of the revocation list last sent to each agent. This is the fallback for an agent that cannot report
-   * which list it has.
-   */
+  /** For 0.6.0: unused, but its coordinator requires the field. Afterward, make it optional and stop writing it. */
   delivered: z.record(nameSchema, z.int().min(0)),
 });
 export type LedgerRecord = z.infer<typeof ledgerRecordSchema>;

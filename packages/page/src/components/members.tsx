@@ -7,13 +7,12 @@ import { Panel } from './panel.js';
 
 /** With more nodes than this, routine details are omitted so that all nodes fit on one screen. */
 const detailedNodesMax = 4;
-const nearQuotaPercent = 80;
 /** Below this share of the quota, a bar is too short to show how much of the database is in use. */
 const meterPercentMin = 5;
 
 type DatabaseSizes = NonNullable<LiveNode['database']>;
 
-export function Members({ cluster: { nodes, alarms } }: { cluster: LiveCluster }) {
+export function Members({ cluster: { nodes, alarms, nearQuotaRatio } }: { cluster: LiveCluster }) {
   const types = [...new Set(alarms.map(({ type }) => type))];
   const aside =
     types.length > 0 ? (
@@ -30,14 +29,18 @@ export function Members({ cluster: { nodes, alarms } }: { cluster: LiveCluster }
     <Panel id="members" title="Members" aside={aside}>
       <ul class={nodes.length > detailedNodesMax ? 'rows compact' : 'rows'}>
         {failedNodesFirst(nodes).map((node) => (
-          <Member key={`${node.name} ${node.address ?? node.member?.id}`} node={node} />
+          <Member
+            key={`${node.name} ${node.address ?? node.member?.id}`}
+            node={node}
+            nearQuotaRatio={nearQuotaRatio}
+          />
         ))}
       </ul>
     </Panel>
   );
 }
 
-function Member({ node }: { node: LiveNode }) {
+function Member({ node, nearQuotaRatio }: { node: LiveNode; nearQuotaRatio: number }) {
   const { name, address, member, latency, database, activity, pendingRestart, drainedUntil } = node;
   const role = roleOf(node);
   const facts = [address, member?.version && `etcd ${member.version}`, member?.id]
@@ -61,7 +64,7 @@ function Member({ node }: { node: LiveNode }) {
         {database && (
           <div>
             <dt>Database</dt>
-            <Database {...database} />
+            <Database database={database} nearQuotaRatio={nearQuotaRatio} />
           </div>
         )}
         <div class={activity.kind === 'idle' ? 'routine' : ''}>
@@ -107,7 +110,7 @@ function Latency({ figures, slow }: NonNullable<LiveNode['latency']>) {
 }
 
 /** The solid part of the bar is in use; defragmentation would free the pale part. */
-function Database(database: DatabaseSizes) {
+function Database({ database, nearQuotaRatio }: { database: DatabaseSizes; nearQuotaRatio: number }) {
   const { sizeBytes, inUseBytes, quotaBytes } = database;
   if (quotaBytes === null || quotaBytes <= 0) return <dd>{formatSize(sizeBytes)}, quota unknown</dd>;
   const percent = Math.floor((100 * sizeBytes) / quotaBytes);
@@ -119,7 +122,7 @@ function Database(database: DatabaseSizes) {
       <dd class="database small">{[formatSize(sizeBytes), inUse, share].filter(Boolean).join(' · ')}</dd>
     );
   }
-  const tone = percent >= 100 ? 'bad' : percent >= nearQuotaPercent ? 'warn' : undefined;
+  const tone = percent >= 100 ? 'bad' : sizeBytes / quotaBytes >= nearQuotaRatio ? 'warn' : undefined;
   return (
     <dd class={`database ${tone ?? ''}`} title={inUse}>
       <svg class="meter" aria-hidden="true">

@@ -152,3 +152,15 @@ test('sizes are shown in binary units, and long node names are shortened in the 
     ['etcd-frankfurt-12', 'etcd1.example.org', '10.20.30.140'].map((name) => shortName(name, 9)),
   ).toEqual(['etcd…t-12', 'etcd1', '10.2….140']);
 });
+
+test('a node whose agent is too old is shown neither as unreachable nor as having no agent', () => {
+  const [first] = healthy.nodes;
+  const node = {
+    ...first!,
+    agent: { connected: false, version: '0.5.0', state: '', isTooOld: true },
+  } as const;
+  expect(nodeState(node)).toEqual({ tone: 'warn', word: 'Old agent' });
+  expect(nodeState({ ...node, member: { ...node.member!, health: 'unhealthy', version: '' } }).word).toBe(
+    'Down',
+  );
+});

@@ -58,14 +58,17 @@ export function nodeState({
   if (drainedUntil !== undefined)
     return { tone: 'paused', word: member?.health === 'healthy' ? 'Drained' : 'Down, drained' };
   if (member?.health === 'notTaken') return { tone: 'unknown', word: 'Not adopted' };
-  if (member === null) return { tone: 'unknown', word: agent.connected ? 'Not a member' : 'Unreachable' };
+  const isHostUp = agent.connected || agent.isTooOld;
+  if (member === null) return { tone: 'unknown', word: isHostUp ? 'Not a member' : 'Unreachable' };
   if (member.health === 'unstarted') return { tone: 'warn', word: 'Not started' };
   if (member.health === 'unreachable') return { tone: 'warn', word: 'Unreachable' };
   if (latency?.slow) return { tone: member.health === 'healthy' ? 'warn' : 'bad', word: 'Slow' };
   if (member.health === 'healthy')
-    return agent.connected ? { tone: 'good', word: 'Healthy' } : { tone: 'warn', word: 'No agent' };
+    return agent.connected
+      ? { tone: 'good', word: 'Healthy' }
+      : { tone: 'warn', word: agent.isTooOld ? 'Old agent' : 'No agent' };
   if (member.version !== '') return { tone: 'bad', word: 'Unhealthy' };
-  return { tone: 'bad', word: agent.connected ? 'Down' : 'Unreachable' };
+  return { tone: 'bad', word: isHostUp ? 'Down' : 'Unreachable' };
 }
 
 /** Failed nodes come first, so that a short panel cannot hide them. Otherwise, the topology's order is kept. */

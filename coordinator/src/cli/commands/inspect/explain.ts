@@ -62,6 +62,7 @@ export async function explainHandler(
 
 /** Reports whether the evidence is complete. `status` has the exit code for the cluster's health. */
 function exitOf({ reports, failures, caOutdated }: AgentsView): ExitCodeName {
+  if (failures.some(({ kind }) => kind === 'tooOld')) return 'degraded';
   const silent = failures.filter(({ healing }) => healing === undefined);
   if (reports.length === 0 && silent.length === failures.length)
     return caOutdated ? 'identity' : 'unreachable';

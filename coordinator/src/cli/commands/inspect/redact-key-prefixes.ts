@@ -1,6 +1,6 @@
 /**
  * Removes the applications' key prefixes from a support bundle. Agents report the largest ones if the data nears the
- * quota. The coordinator removes them, because older agents do not, and because `status` needs them for its advice.
+ * quota. The coordinator removes them, and not the agents, because `status` needs them for its advice.
  */
 
 import { redactForSharing } from '@etcd-agent/platform';

@@ -107,10 +107,7 @@ async function collect(cluster: Cluster): Promise<Collected> {
   };
 }
 
-/**
- * Collects the diagnostic files for one node. If a request fails, for example because the agent is too old to support
- * it, the corresponding file contains the error instead.
- */
+/** Collects the diagnostic files for one node. If a request fails, its file contains the error instead. */
 async function filesOfNode(link: NodeLink): Promise<{ version: string; files: readonly BundledFile[] }> {
   const { name } = link.nodeAddress;
   const log = async (of: 'agent' | 'etcd') => {

@@ -39,7 +39,7 @@ export async function webhookTestHandler({ stateDir, progress }: CommandContext)
     ),
   );
   const { responded, unreachable } = responses;
-  const statuses = responded.flatMap(({ value }) => value.status ?? []);
+  const statuses = responded.map(({ value }) => value.status);
   const { unconfigured } = (await webhookDeliveries(cluster, desired, statuses))!;
   const agents = responded.map(({ nodeAddress, value: { result } }) => ({
     node: nodeAddress.name,

@@ -9,7 +9,7 @@ export interface LogArchiveStatus {
   /** The longest lag, or null if no agent has reported one. */
   readonly lagMs: number | null;
   readonly nodes: readonly (Report & { readonly node: string; readonly degraded: boolean })[];
-  /** The agents that are unreachable, are too old or have not received the setting. */
+  /** The agents that are unreachable or have not received the setting. */
   readonly unreported: readonly string[];
 }
 

@@ -103,8 +103,7 @@ export async function gatherSnapshotScheduleHistory(
     const node = link.nodeAddress.name;
     const result = await queryOptional(link, () => readScheduleEvents(link, withoutSnapshotMs));
     if (result.kind === 'answered') agents.push({ node, events: result.value });
-    if (result.kind === 'failed')
-      unread.push({ fact: 'scheduleHistory', node, why: result.failure.parts.what });
+    else unread.push({ fact: 'scheduleHistory', node, why: result.failure.parts.what });
   };
   const readAll = async ({ links, failures }: AgentConnections): Promise<void> => {
     for (const { nodeAddress, failure } of failures)

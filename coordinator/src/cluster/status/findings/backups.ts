@@ -170,24 +170,24 @@ function archiveAction(affected: LogArchiveStatus['nodes']): Action {
 /** For a few seconds after an apply, an agent's figures still include the previous `minFreeBytes`. */
 function lacksSpaceForSnapshot({ shortRetention }: DiskBudgetRow, { facts }: ClusterSummary): boolean {
   const settings = facts.cluster.topology.snapshots;
-  if (settings === undefined || shortRetention?.fits !== 0) return false;
-  const { next } = shortRetention;
-  return next === undefined || next.missingBytes > next.minFreeBytes - settings.minFreeBytes;
+  const next = shortRetention?.next;
+  if (settings === undefined || next === undefined) return false;
+  return next.missingBytes > next.minFreeBytes - settings.minFreeBytes;
 }
 
 /** A lower `snapshots.keep` cannot help these nodes. */
 function findNoSpaceForSnapshot(full: readonly DiskBudgetRow[], isBlocked: boolean): ClusterProblem[] {
   const short = full.flatMap(({ node, shortRetention }) =>
-    shortRetention ? { node, ...shortRetention } : [],
+    shortRetention?.next ? { node, directory: shortRetention.directory, ...shortRetention.next } : [],
   );
   if (short.length === 0) return [];
   const nodes = short.map(({ node }) => node);
-  const details = short.map(({ node, directory, missingBytes, next }) => {
-    const margin = next ? `; snapshots.minFreeBytes reserves ${formatBytes(next.minFreeBytes)}` : '';
-    return `${node} needs ${formatBytes(next ? next.missingBytes + adviceMarginBytes : missingBytes)} more in ${directory}${margin}`;
-  });
+  const details = short.map(
+    ({ node, directory, missingBytes, minFreeBytes }) =>
+      `${node} needs ${formatBytes(missingBytes + adviceMarginBytes)} more in ${directory}; snapshots.minFreeBytes reserves ${formatBytes(minFreeBytes)}`,
+  );
   const isReserved = (marginBytes: number) =>
-    short.every(({ next }) => next === undefined || next.missingBytes + marginBytes <= next.minFreeBytes);
+    short.every(({ missingBytes, minFreeBytes }) => missingBytes + marginBytes <= minFreeBytes);
   const lowering = isReserved(adviceMarginBytes) ? 'by as much' : 'to 0';
   const alternative = isReserved(0) ? `, or lower snapshots.minFreeBytes ${lowering}` : '';
   return [

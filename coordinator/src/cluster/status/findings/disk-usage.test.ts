@@ -89,10 +89,4 @@ describe('a disk without space for the next snapshot', () => {
     );
     expect(problems[0]!.action.text).toMatch(/add that disk space$/);
   });
-
-  test('on older agents is reported with the amount for the whole retention', () => {
-    expect(diagnosisOf(everyNode(full()), {}, settings).problems[0]!.detail).toContain(
-      'n0 needs 900 MiB more',
-    );
-  });
 });

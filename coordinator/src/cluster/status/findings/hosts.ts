@@ -12,7 +12,7 @@ import {
 } from '@etcd-agent/protocol';
 import { checkLinkAdvice, checkMtuAdvice } from '../../../base/advice/advice.js';
 import { suggestedApplyCommand, suggestedReplaceCommand } from '../../../base/advice/apply-commands.js';
-import { reenrolAdvice } from '../../link/dial-error.js';
+import { AgentTooOldFailure, reenrolAdvice } from '../../link/dial-error.js';
 import { type ClusterSummary, namesOf } from '../cluster-summary.js';
 import { hasHostFault, type NodeState } from '../node-states.js';
 import { advisedActions } from './actions.js';
@@ -43,6 +43,13 @@ const descriptions = {
     cause: failure?.cause ?? 'this coordinator cannot use the agent',
     actions: advisedActions(failure?.next ?? `on ${failure?.node}: journalctl -u etcd-agent -n 50`),
   }),
+  buildsDiffer: (nodes: Nodes): Description => {
+    const versions = [...new Set(nodes.map(({ failure }) => failure?.version))].join(' or ');
+    return {
+      cause: `etcd-agent ${versions} is too old for this coordinator`,
+      actions: advisedActions(new AgentTooOldFailure(namesOf(nodes), versions).parts.next!),
+    };
+  },
   agentUnresponsive: describeUnresponsiveAgent,
   agentUnreachable: (nodes: Nodes): Description => {
     const [{ failure, reachedBy, agentPort }] = nodes;
@@ -110,6 +117,7 @@ function hostProblemId(
   if (failure === undefined || hasHostFault(node)) return undefined;
   if (failure.kind === 'stateDamaged')
     return facts.stateDir?.damage === undefined ? 'agentRejected' : undefined;
+  if (failure.kind === 'tooOld') return 'buildsDiffer';
   if (failure.kind === 'unresolved') return 'agentUnreachable';
   if (failure.kind === 'slow') return 'agentUnresponsive';
   if (record?.completedAt !== undefined && isReinstalled(node)) return 'hostReinstalled';

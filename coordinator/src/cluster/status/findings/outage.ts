@@ -36,7 +36,8 @@ export function assessOutage(summary: ClusterSummary, faults: readonly MemberFin
     !isReinstalled(node) &&
     !faults.some(({ group, member }) => group === 'data' && member.node === node.name);
   const intact = nodes.filter((node) => node.isVoter && hasData(node));
-  const missing = nodes.filter(({ failure }) => failure !== undefined);
+  // An agent that is too old needs an upgrade, after which its member can take part in a recovery.
+  const missing = nodes.filter(({ failure }) => failure !== undefined && failure.kind !== 'tooOld');
   const impact = { severity: outageSeverity(summary), consequence: outageConsequence(summary), needed };
   if (facts.operation !== undefined) return { ...impact, recovery: undefined, ifHostsAreLost: [] };
   if (hasQuorum)

@@ -26,7 +26,7 @@ test.each<[string, Staged, object, object | undefined, string]>([
     undefined,
     'coordinator backup state',
   ],
-  ['the agents are too old', {}, withKey, undefined, 'coordinator state export'],
+  ['the agents cannot read their copies', {}, withKey, undefined, 'coordinator state export'],
   ['an upload is pending', everyNode(holding(current)), withKey, { state: 'pending' }, 'the bucket'],
   [
     'an agent has a newer copy',

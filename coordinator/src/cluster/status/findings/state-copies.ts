@@ -55,7 +55,7 @@ function copyGap({ stateDir, record, agents, stale }: ClusterSummary['facts']): 
   // An unreachable agent has its own problem, and may have the copy.
   if (agents.reports.length === 0) return undefined;
   const command = copies.length > 0 ? 'backup state' : 'state export coordinator.state';
-  const comment = copies.length > 0 ? undefined : 'the agents are too old to keep a copy, or cannot read it';
+  const comment = copies.length > 0 ? undefined : 'the agents cannot read their copies';
   return { cause, actions: [coordinatorAction(command, comment)] };
 }
 

@@ -59,7 +59,7 @@ export async function recordCertificates(
 
 /**
  * Adds revoked serial numbers to the ledger and returns the complete revocation lists. Also records the revocations in
- * the application certificate list, because older releases read that list instead of the ledger.
+ * the application certificate list, which has the time of each.
  */
 export async function addRevocations(
   state: StateDir,
@@ -67,10 +67,9 @@ export async function addRevocations(
 ): Promise<Revocations> {
   const issued = await readIssuedCertificates(state);
   const serials = issued.map(({ certificate }) => serialsOf(certificate)[0]!);
-  const all: Partial<Revocations>[] = [
-    { etcd: serials.filter((_, at) => issued[at]!.revokedAt !== undefined) },
-    ...added,
-  ];
+  // Formats 1 to 3 had no ledger, and recorded revocations only in that list.
+  const oldFormatSerials = serials.filter((_, at) => issued[at]!.revokedAt !== undefined);
+  const all: Partial<Revocations>[] = [{ etcd: oldFormatSerials }, ...added];
   const { revoked } = await updateLedger(state, (ledger) => {
     const union = (list: RevocationListName) => [
       ...new Set([ledger.revoked, ...all].flatMap((each) => each[list] ?? [])),

@@ -36,11 +36,11 @@ export interface NodeCertificateState {
   readonly agent: CertificateLifetime | undefined;
   readonly etcd: PresentedCertificate | undefined;
   readonly peer: PresentedCertificate | undefined;
-  /** True if Prometheus would reject the agent's certificate, because an earlier release issued it. */
+  /** True if Prometheus would reject the agent's certificate, because it was issued before format 8. */
   readonly lacksServerName?: boolean;
   /** The agent's own etcd client certificate. */
   readonly client?: CertificateLifetime | undefined;
-  /** The CAs installed on the node. Older agents do not report them. */
+  /** The CAs installed on the node. */
   readonly authorities: Readonly<
     Partial<Record<AuthorityName, CertificateLifetime & { readonly sha256: string }>>
   >;

@@ -13,16 +13,14 @@
  * neither applications nor Prometheus depend on the rotated CAs, it is trusting → issuing → dropping → finishing. A
  * rotation can be aborted in the issuing, restarting or overlapping stage, unless a key is compromised.
  */
+import { oldFormatRotationStage } from '../../state/old-formats.js';
 import type { RotationRecord } from '../../state/records.js';
 import type { AuthorityName } from './renewal.js';
 
 export type RotationStage = NonNullable<RotationRecord['stage']>;
 
-export function rotationStageOf({ stage, stolen, exchanged, finishing }: RotationRecord): RotationStage {
-  if (stage !== undefined) return stage;
-  if (finishing) return 'finishing';
-  if (exchanged) return 'overlapping';
-  return stolen ? 'dropping' : 'issuing';
+export function rotationStageOf(record: RotationRecord): RotationStage {
+  return record.stage ?? oldFormatRotationStage(record);
 }
 
 export function withRotationStage(record: RotationRecord, stage: RotationStage): RotationRecord {

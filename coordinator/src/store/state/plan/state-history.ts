@@ -1,7 +1,7 @@
 /**
  * Decides how two states are related. Each state lists the versions that it descends from in `state-versions.json`,
  * which exists only if the agents keep copies. A version has two entries with the same counter: the digest of its
- * configuration, and then that of the whole state. Format 15 wrote only the second.
+ * configuration, and then that of the whole state.
  */
 import { type StateVersion, stateVersionSchema } from '@etcd-agent/protocol';
 import { configurationDigest, stateDigest, stateVersionsFile } from '../state-digest.js';
@@ -50,8 +50,9 @@ export function historyOf(files: StateFiles): StateHistory {
     const isUnchanged = head !== undefined && includesVersion(recorded, { ...head, digest: configuration });
     return extendHistory(recorded, files, isUnchanged ? configurationOf(recorded) : configuration);
   }
-  if (recorded.at(-2)?.counter === head.counter) return recorded;
-  return recorded.toSpliced(-1, 0, { counter: head.counter, digest: configuration });
+  // Format 15 wrote no entry for the configuration.
+  const isOldFormat = recorded.at(-2)?.counter !== head.counter;
+  return isOldFormat ? recorded.toSpliced(-1, 0, { counter: head.counter, digest: configuration }) : recorded;
 }
 
 /**

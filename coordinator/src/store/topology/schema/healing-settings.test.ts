@@ -34,7 +34,7 @@ it('the template lists every healing key with its default', () => {
   expect(healingSchema.parse(healing)).toEqual(defaults);
 });
 
-/** These keys have no default, so that they are never sent to an older agent unless an operator sets them. */
+/** These keys have no default, so that the specs have them only if an operator sets them. */
 const optional = { slowThreshold: '200ms', moveSlowLeader: false };
 
 it('the JSON schema describes every healing key, and has its default', () => {

@@ -71,7 +71,7 @@ export const healingSchema = z
     quarantineBytesMax: sizeSchema({ min: 0, example: '16GiB' })
       .prefault(exactSizeText(policy.quarantineBytesMax.parse(undefined)))
       .describe('Maximum size of quarantined data per node, excluding the copies that are always kept.'),
-    // These keys have no default here, because older agents reject their fields.
+    // These keys have no default here, because one would change the digest of the specs in existing cluster records.
     slowThreshold: durationSchema({
       min: slowBounds.minValue ?? 0,
       max: slowBounds.maxValue!,
