@@ -203,7 +203,7 @@ describe('a message', () => {
     const big = JSON.stringify({
       jsonrpc: '2.0',
       id: 1,
-      method: 'pki.install',
+      method: 'pki.replace',
       params: { etcd: 'x'.repeat(rpcLimits.frameBytesMax) },
     });
     // 1009: message too big (RFC 6455 section 7.4.1).
@@ -226,7 +226,7 @@ describe('a message', () => {
     ['spec.apply', {}],
     ['etcd.start', { bootstrapId: '../../etc' }],
     ['etcd.quarantine', { bootstrapId: 7 }],
-    ['pki.install', { etcdCa: 'x', etcd: 'x', peerCa: 'x', peer: 'x' }],
+    ['pki.replace', { certificates: { etcdCa: 'x', etcd: 'x', peerCa: 'x', peer: 'x' }, rollBack: true }],
     ['pki.request', { key: { algo: 'rsa', size: 512 } }],
     ['preflight.begin', { dataDir: '/var/lib/../../etc', client: {}, peer: {}, nonce: '' }],
     ['node.observe', { verbose: true }],

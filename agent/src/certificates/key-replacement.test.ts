@@ -26,7 +26,7 @@ async function setUp() {
   const { keysDir } = host.paths;
   const storedKeys = () => readdirSync(keysDir).map((name) => readFileSync(`${keysDir}/${name}`, 'utf8'));
   const previous = await issue();
-  await call('pki.install', previous);
+  await call('pki.replace', { certificates: previous, rollBack: false });
   return { host, call, issue, previous, storedKeys };
 }
 
@@ -38,7 +38,7 @@ test('new keys reach the disk only with their certificates, and are never offere
   expect(storedKeys()).toEqual(seen);
   await call('pki.replace', { certificates, rollBack: true });
   seen.push(...storedKeys());
-  await call('pki.install', await issue(true));
+  await call('pki.replace', { certificates: await issue(true), rollBack: false });
   seen.push(...storedKeys());
   expect([seen.length, new Set(seen).size]).toEqual([9, 9]);
 });
@@ -77,7 +77,7 @@ test.each([1, 3, 4, 6, 8, 9, 10, 13, 20, 21, 22])(
     });
     const certificates = await issue(true);
     writesLeft = limit;
-    await expect(call('pki.install', certificates)).rejects.toThrow('power cut');
+    await expect(call('pki.replace', { certificates, rollBack: false })).rejects.toThrow('power cut');
     writesLeft = Infinity;
 
     const restarted = { ...host };

@@ -16,7 +16,7 @@ beforeEach(() => {
 const begin = () =>
   beginUpload(node.host.files, incoming, { sha256, bytes: 4 }, { verb: 'unpack', bytes: 10 });
 const receive = (offset: number, text: string) =>
-  receiveUploadChunk(node.host.files, incoming, { sha256, offset, data: btoa(text) });
+  receiveUploadChunk(node.host.files, incoming, { sha256, offset, attachment: Buffer.from(text) });
 
 it('an upload must be begun, resumes at its offset and deletes abandoned uploads', async () => {
   await expect(receive(0, 'ab')).rejects.toThrow('no upload');

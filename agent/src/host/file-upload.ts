@@ -5,7 +5,7 @@
  */
 import { join } from 'node:path';
 import { appendAt, type Files, isOwnPath } from '@etcd-agent/platform';
-import { type BinaryChunk, Fault, type FileChunk, formatBytes } from '@etcd-agent/protocol';
+import { type BinaryChunk, Fault, formatBytes } from '@etcd-agent/protocol';
 
 /** Minimum free disk space to leave after an uploaded file has been received and unpacked. */
 const spareBytes = 64 * 1024 ** 2;
@@ -62,11 +62,10 @@ export async function beginUpload(
 export async function receiveUploadChunk(
   files: Files,
   incoming: string,
-  piece: FileChunk | BinaryChunk,
+  piece: BinaryChunk,
   syncEveryBytes?: number,
 ): Promise<number> {
   if (!(await files.exists(incoming)))
     throw new Fault('refused', 'no upload is in progress', 'run the same command again');
-  const bytes = 'data' in piece ? Buffer.from(piece.data, 'base64') : piece.attachment;
-  return appendAt(partialUploadPath(incoming, piece.sha256), piece.offset, bytes, syncEveryBytes);
+  return appendAt(partialUploadPath(incoming, piece.sha256), piece.offset, piece.attachment, syncEveryBytes);
 }

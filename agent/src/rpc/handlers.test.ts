@@ -176,7 +176,6 @@ test('link.renew checks against the current identity, not the one from the start
 
 test.each([
   'pki.request',
-  'pki.install',
   'pki.replace',
   'pki.revoke',
   'pki.import',

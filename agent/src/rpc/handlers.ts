@@ -138,8 +138,6 @@ const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
   },
 
   'install.look': (_params, { installer }) => installer.observe(),
-  'install.begin': (file, { installer }) => installer.beginUpload(file),
-  'install.piece': (piece, { installer }) => installer.receivePiece(piece),
   'install.beginBinary': (file, { installer }) => installer.beginUpload(file),
   'install.binaryPiece': (piece, { installer }) => installer.receivePiece(piece),
   'install.file': ({ sha256, forLater }, { installer }) =>

@@ -173,7 +173,7 @@ export {
   revocationsSchema,
   serialSchema,
 } from './schemas/certificates.js';
-export { type BinaryChunk, type FileChunk, fileChunkBytesMax } from './schemas/chunks.js';
+export { type BinaryChunk, fileChunkBytesMax } from './schemas/chunks.js';
 export { type DependentUnitView, dependentStartMsMax } from './schemas/host/dependent-units.js';
 export {
   type EtcdInstallation,

@@ -6,7 +6,7 @@ import { encodeMessage } from './rpc/codec.js';
 import { rpcLimits } from './rpc/limits.js';
 import { defineMethods, type MethodTable, pemSchema } from './rpc/method-table.js';
 import { rpcClient, serveRpc } from './rpc/rpc.js';
-import { fileChunkBytesMax, fileChunkSchema } from './schemas/chunks.js';
+import { binaryChunkSchema, fileChunkBytesMax } from './schemas/chunks.js';
 import { channelPair } from './testing/channel-pair.js';
 import { sampleSpec } from './testing/samples.js';
 
@@ -43,8 +43,6 @@ describe("the agent's RPC methods", () => {
       'rehearsal.checkHost': 'coordinator',
       'rehearsal.run': 'coordinator',
       'install.look': 'coordinator',
-      'install.begin': 'coordinator',
-      'install.piece': 'coordinator',
       'install.beginBinary': 'coordinator',
       'install.binaryPiece': 'coordinator',
       'install.file': 'coordinator',
@@ -56,8 +54,6 @@ describe("the agent's RPC methods", () => {
       'snapshot.zeroed': 'coordinator',
       'snapshot.available': 'coordinator',
       'snapshot.testDirectory': 'coordinator',
-      'snapshot.begin': 'coordinator',
-      'snapshot.piece': 'coordinator',
       'snapshot.beginBinary': 'coordinator',
       'snapshot.binaryPiece': 'coordinator',
       'snapshot.describe': 'coordinator',
@@ -75,19 +71,15 @@ describe("the agent's RPC methods", () => {
       'disk.budget': 'coordinator',
       'disk.capacity': 'coordinator',
       'snapshot.progress': 'coordinator',
-      'history.replayKeys': 'coordinator',
       'snapshot.ofWal': 'coordinator',
-      'snapshot.read': 'coordinator',
       'snapshot.readBinary': 'coordinator',
       'history.ranges': 'coordinator',
       'history.resolve': 'coordinator',
       'history.countDated': 'coordinator',
-      'history.log': 'coordinator',
       'history.deletedObjects': 'coordinator',
       'history.findDeleted': 'coordinator',
       'history.changes': 'coordinator',
       'history.replayAndKeep': 'coordinator',
-      'history.replay': 'coordinator',
       'salvage.survey': 'coordinator',
       'salvage.exportLog': 'coordinator',
       'salvage.run': 'coordinator',
@@ -106,7 +98,6 @@ describe("the agent's RPC methods", () => {
       'work.space': 'coordinator',
       's3.upload': 'coordinator',
       'pki.request': 'coordinator',
-      'pki.install': 'coordinator',
       'pki.replace': 'coordinator',
       'pki.rehearse': 'coordinator',
       'pki.peerError': 'coordinator',
@@ -117,7 +108,6 @@ describe("the agent's RPC methods", () => {
       'pki.caKeyFiles': 'coordinator',
       'link.renew': 'coordinator',
       'link.request': 'coordinator',
-      'pki.revoked': 'coordinator',
       'pki.revoke': 'coordinator',
       'pki.revocations': 'coordinator',
       'login.set': 'coordinator',
@@ -132,7 +122,6 @@ describe("the agent's RPC methods", () => {
       'etcd.restart': 'coordinator',
       'etcd.trial': 'coordinator',
       'etcd.tryOptions': 'coordinator',
-      'etcd.clients': 'coordinator',
       'etcd.connections': 'coordinator',
       'etcd.plaintextConnections': 'coordinator',
       'etcd.storedMembers': 'coordinator',
@@ -154,7 +143,6 @@ describe("the agent's RPC methods", () => {
       'peer.independence': 'peer',
       'peer.latency': 'coordinator peer',
       'peer.witness': 'peer',
-      'peer.lastQuorum': 'peer',
       'peer.logEntry': 'peer',
       'peer.reportClone': 'peer',
       'peer.claimTransfer': 'peer',
@@ -293,15 +281,11 @@ describe('PEM on the wire', () => {
 });
 
 describe('a file chunk', () => {
-  it('is limited to valid base64 that fits into half a frame', () => {
-    expect((fileChunkBytesMax / 3) * 4).toBeLessThan(rpcLimits.frameBytesMax / 2);
-    expect(
-      fileChunkSchema.shape.data.safeParse(Buffer.alloc(fileChunkBytesMax).toString('base64')).success,
-    ).toBe(true);
-    expect(
-      fileChunkSchema.shape.data.safeParse(Buffer.alloc(fileChunkBytesMax + 3).toString('base64')).success,
-    ).toBe(false);
-    expect(fileChunkSchema.shape.data.safeParse('AAAA AAAA').success).toBe(false);
+  it('fits into half a frame', () => {
+    const { attachment } = binaryChunkSchema.shape;
+    expect(fileChunkBytesMax).toBeLessThan(rpcLimits.frameBytesMax / 2);
+    expect(attachment.safeParse(new Uint8Array(fileChunkBytesMax)).success).toBe(true);
+    expect(attachment.safeParse(new Uint8Array(fileChunkBytesMax + 1)).success).toBe(false);
   });
 });
 

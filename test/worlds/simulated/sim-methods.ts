@@ -161,7 +161,6 @@ const checkMethods: Models = {
   'preflight.end': async () => ({}),
   'rehearsal.checkHost': async () => ({ problems: [], awaitsProbe: false, databaseBytes: null }),
   'rehearsal.run': async () => ({ kind: 'served' }),
-  'etcd.clients': async () => ({ clients: [] }),
   'etcd.connections': async () => ({ incoming: [], own: [] }),
   'etcd.plaintextConnections': async () => ({ incoming: [], own: [] }),
   'etcd.upgradeFacts': async (_, host) => ({

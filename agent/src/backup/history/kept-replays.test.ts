@@ -96,13 +96,3 @@ test('a replay that a connected caller has joined is stopped only when the agent
   expect(started).toMatchObject([{ aborted: true }]);
   await expect(keep()).rejects.toMatchObject({ kind: 'busy' });
 });
-
-test('a result that is not kept lasts until its caller disconnects', async () => {
-  const { replays, request, stored } = setUp();
-  const caller = new AbortController();
-  await replays.untilDisconnected(request, caller.signal);
-  expect(stored.size).toBe(1);
-  caller.abort();
-  await replays.untilDisconnected(request, caller.signal);
-  expect(stored.size).toBe(0);
-});

@@ -7,7 +7,7 @@ import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
 
-type Replayed = RpcResult<AgentMethods, 'history.replay'>;
+type Replayed = RpcResult<AgentMethods, 'history.replayAndKeep'>;
 type KeepRequest = RpcParams<AgentMethods, 'history.replayAndKeep'>;
 export type ReplayRequest = Omit<KeepRequest, 'reuse' | 'requestId'>;
 /** Stores the result under {@link replayName}. */
@@ -32,7 +32,7 @@ export class KeptReplays {
   private running: RunningReplay | undefined;
 
   constructor(
-    private readonly host: Pick<AgentHost, 'chance' | 'log' | 'store' | 'installedEtcd'>,
+    private readonly host: Pick<AgentHost, 'store' | 'installedEtcd'>,
     private readonly snapshots: Pick<Snapshots, 'finder'>,
     private readonly replay: Replay,
   ) {}
@@ -57,21 +57,6 @@ export class KeptReplays {
   async keepResult(key: string, caller: AbortSignal, start: Start): Promise<Replayed> {
     const id = createHash('sha256').update(key).digest('hex').slice(0, 16);
     return (await this.find(id)) ?? this.joinOrStart(start, id, caller);
-  }
-
-  /** See `history.replay`. */
-  async untilDisconnected(request: ReplayRequest, caller: AbortSignal): Promise<Replayed> {
-    const replayed = await this.replay(request, this.host.chance.uuid().slice(0, 8), caller);
-    const found = (await this.snapshots.finder.list()).find(
-      ({ snapshot }) => snapshot.name === replayed.snapshot.name,
-    );
-    const remove = () =>
-      found?.store
-        .remove(replayed.snapshot)
-        .catch((error: unknown) => this.host.log.warn({ err: error }, 'cannot remove the replayed snapshot'));
-    if (caller.aborted) await remove();
-    caller.addEventListener('abort', () => void remove());
-    return replayed;
   }
 
   /** Equal keys mean equal data. The quota matters because it decides whether the result is defragmented. */

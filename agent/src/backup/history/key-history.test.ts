@@ -24,8 +24,8 @@ async function setUp() {
   });
   const base = node.addSnapshot();
   const replay = (more = {}) =>
-    keyHistory.replays.untilDisconnected(
-      { sha256: base.sha256, target: { revision: 7, index: 0 }, ...more },
+    keyHistory.replays.keep(
+      { sha256: base.sha256, target: { revision: 7, index: 0 }, reuse: false, requestId: 'request', ...more },
       signal,
     );
   return { node, keyHistory, store: await snapshots.store(), base, replay };

@@ -176,7 +176,7 @@ export class KeyHistory implements LogArchive {
   }
 
   async changes(
-    request: RpcParams<AgentMethods, 'history.changes'> & { readonly isUnfiltered?: boolean },
+    request: RpcParams<AgentMethods, 'history.changes'>,
     signal: AbortSignal,
   ): ReturnType<HistoryJobs['changes']> {
     const [spec, store] = await Promise.all([this.spec(), this.snapshots.store()]);
@@ -280,7 +280,7 @@ export class KeyHistory implements LogArchive {
     request: ReplayRequest,
     id: string,
     signal: AbortSignal,
-  ): Promise<RpcResult<AgentMethods, 'history.replay'>> {
+  ): Promise<RpcResult<AgentMethods, 'history.replayAndKeep'>> {
     const { sha256, uploaded, target, keys } = request;
     return this.withReplay('normal', async (options, work) => {
       if (target === 'end' && !uploaded) await this.archiver.flush();

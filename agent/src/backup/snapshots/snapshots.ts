@@ -4,7 +4,6 @@ import {
   describeDefect,
   etcdReserveBytes,
   Fault,
-  type FileChunk,
   fileChunkBytesMax,
   type SnapshotDefect,
   type StoredSnapshot,
@@ -144,7 +143,7 @@ export class Snapshots {
   }
 
   /** Chunks that arrive together are written in order. */
-  receivePiece(piece: FileChunk | BinaryChunk): Promise<{ received: number }> {
+  receivePiece(piece: BinaryChunk): Promise<{ received: number }> {
     return this.pieces.run(() =>
       this.task.run('receiving a snapshot', async () => {
         const { received, bytes } = await this.receiver.append(piece);

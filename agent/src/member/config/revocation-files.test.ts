@@ -1,15 +1,14 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { createRevocationList, revokedSerials } from '@etcd-agent/pki';
+import { revokedSerials } from '@etcd-agent/pki';
 import { beforeEach, expect, it } from 'vitest';
-import { FakeNode, readFile, testAuthority, writeFile } from '../testing/fake-node.js';
+import { FakeNode, readFile, writeFile } from '../testing/fake-node.js';
 import {
   checkRevocationLists,
   extendRevocationLists,
   hasRevocationLists,
   installRevocationFiles,
   readRevocations,
-  readSignedRevocationLists,
   revokedClientsReader,
 } from './revocation-files.js';
 
@@ -98,19 +97,3 @@ it.each([
     expect([...(await read())]).toEqual(['11', '12']);
   },
 );
-
-it("signed lists are accepted only if the node's CA signed both", async () => {
-  const own = await node.writeCertificates();
-  const at = node.host.clock.now();
-  const sign = async (authority: typeof own, serial: string) =>
-    (await createRevocationList(authority, [{ serial: Buffer.from(serial, 'hex'), at }], at)).toString(
-      'base64',
-    );
-  const lists = { etcd: await sign(own, '31'), peer: await sign(own, '32') };
-  expect(await readSignedRevocationLists(node.host, lists)).toEqual({ etcd: ['31'], peer: ['32'] });
-  const foreign = await sign(await testAuthority(), '33');
-  for (const name of ['etcd', 'peer'])
-    await expect(readSignedRevocationLists(node.host, { ...lists, [name]: foreign })).rejects.toThrow(
-      'not signed',
-    );
-});

@@ -4,8 +4,8 @@
  * coordinator with outdated state cannot undo a revocation.
  */
 import { join } from 'node:path';
-import { createAuthority, createRevocationList, isRevocationListOf, revokedSerials } from '@etcd-agent/pki';
-import { Fault, type Revocations } from '@etcd-agent/protocol';
+import { createAuthority, createRevocationList, revokedSerials } from '@etcd-agent/pki';
+import type { Revocations } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { fileChangeTag } from '../../host/cached-files.js';
 import { replaceDamagedFile } from '../../host/state/state-file.js';
@@ -13,25 +13,11 @@ import { etcdFilePermissions } from './etcd-access.js';
 
 const bytesMax = 4 * 1024 * 1024;
 
-/**
- * Returns the file paths for each CRL: the file that etcd reads, the agent's backup copy, the CA certificate and the
- * node's certificate chain.
- */
+/** Returns the file paths for each CRL: the file that etcd reads, and the agent's backup copy. */
 function listsOf({ paths }: Pick<AgentHost, 'paths'>) {
-  const copy = (name: string) => join(paths.certificatesDir, name);
   return {
-    etcd: {
-      path: paths.etcdCrl,
-      copy: copy('etcd.crl'),
-      authority: copy('etcd-root-ca.pem'),
-      signed: copy('etcd.pem'),
-    },
-    peer: {
-      path: paths.peerCrl,
-      copy: copy('peer.crl'),
-      authority: copy('peer-ca.pem'),
-      signed: copy('peer.pem'),
-    },
+    etcd: { path: paths.etcdCrl, copy: join(paths.certificatesDir, 'etcd.crl') },
+    peer: { path: paths.peerCrl, copy: join(paths.certificatesDir, 'peer.crl') },
   };
 }
 
@@ -88,32 +74,6 @@ export async function extendRevocationLists(host: AgentHost, added: Revocations)
     }),
   );
   await installRevocationFiles(host);
-}
-
-/**
- * Extracts the serial numbers from the base64-encoded CRLs that older coordinators send. Throws a Fault unless each CRL
- * is signed by one of the node's CAs.
- */
-export async function readSignedRevocationLists(
-  host: AgentHost,
-  given: Readonly<Record<keyof Revocations, string>>,
-): Promise<Revocations> {
-  const lists = listsOf(host);
-  // Accept a signature from either the client CA or the peer CA. If one CA's key is managed externally, the other CA
-  // signs both CRLs. Also read the node's certificate chains to pick up any intermediate CAs.
-  const authorities = await Promise.all(
-    Object.values(lists).flatMap(({ authority, signed }) => [
-      host.files.readText(authority),
-      host.files.readText(signed),
-    ]),
-  );
-  const read = (name: keyof Revocations) => {
-    const der = Buffer.from(given[name], 'base64');
-    const serials = isRevocationListOf(authorities.join(''), der) ? revokedSerials(der) : undefined;
-    if (serials !== undefined) return serials;
-    throw new Fault('refused', `the ${name} revocation list is not signed by one of this node's CAs`);
-  };
-  return { etcd: read('etcd'), peer: read('peer') };
 }
 
 /**

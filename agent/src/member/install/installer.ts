@@ -1,13 +1,7 @@
 /** Handles etcd installation requests one at a time, and cleans up interrupted installations at startup. */
 import { join } from 'node:path';
 import { type TransientUnits, transientUnits } from '@etcd-agent/platform';
-import {
-  type BinaryChunk,
-  type EtcdInstallation,
-  Fault,
-  type FileChunk,
-  type InstallResult,
-} from '@etcd-agent/protocol';
+import { type BinaryChunk, type EtcdInstallation, Fault, type InstallResult } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../host/agent-host.js';
 import { receiveUploadChunk, type UploadMetadata } from '../../host/file-upload.js';
 import { Mutex } from '../../host/mutex.js';
@@ -89,7 +83,7 @@ export class Installer {
     }));
   }
 
-  receivePiece(piece: FileChunk | BinaryChunk): Promise<{ received: number }> {
+  receivePiece(piece: BinaryChunk): Promise<{ received: number }> {
     return this.pieces.run(() =>
       this.task.run('receiving a file', async () => ({
         received: await receiveUploadChunk(this.host.files, incomingDirectory(this.versionsDir), piece),

@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { adoptedKeyPath, saveAdoptedKey } from '../../certificates/adopted-keys.js';
+import { installCertificates } from '../../certificates/node-keys.js';
 import {
   newAuthority,
   newLeaf,
@@ -56,7 +57,7 @@ async function adoptedMember(
   await saveNodeKeys(host);
   await saveAdoptedKey(host, purpose, adopted.certificate, adopted.key);
   writeFileSync(agent.fake.path('agent/keys/etcd-client-key.pem'), testIdentity.key);
-  await agent.call('pki.install', {
+  await installCertificates(host, {
     ...nodeCertificates,
     client: testIdentity.certificate,
     [purpose]: adopted.certificate,
@@ -114,7 +115,7 @@ test.each([
   if (hasSpec) await host.store.saveSpec(spec);
   fake.running = isRunning ? 'agent' : undefined;
   time.elapsedMs = hours * 3_600_000;
-  await call('pki.install', nodeCertificates);
+  await call('pki.replace', { certificates: nodeCertificates, rollBack: false });
   expect(restarts).toHaveBeenCalledTimes(count);
 });
 

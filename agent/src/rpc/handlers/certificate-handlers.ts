@@ -23,7 +23,6 @@ import {
   extendRevocationLists,
   hasRevocationLists,
   readRevocations,
-  readSignedRevocationLists,
 } from '../../member/config/revocation-files.js';
 import { localEndpoint } from '../../member/local-endpoint.js';
 import { restartEtcd } from '../../reconciler/restart-etcd.js';
@@ -34,11 +33,9 @@ type Methods = Pick<
   | 'pki.installed'
   | 'pki.peerError'
   | 'pki.rehearse'
-  | 'pki.install'
   | 'pki.replace'
   | 'pki.revocations'
   | 'pki.revoke'
-  | 'pki.revoked'
   | 'link.request'
   | 'login.set'
   | 'login.get'
@@ -66,13 +63,6 @@ export const certificateHandlers: RpcHandlers<Methods, RpcCallContext> = {
 
   'pki.rehearse': async (request, { host }) =>
     rehearseCertificateChains(host, await etcdBinaryPath(host), request),
-
-  'pki.install': (issued, context) =>
-    context.reconciler.mutex.run(async () => {
-      await install(context, issued);
-      await finishKeyReplacement(context.host);
-      return fingerprints(issued);
-    }),
 
   'pki.replace': ({ certificates, rollBack }, context) =>
     context.reconciler.mutex.run(async () => {
@@ -109,8 +99,6 @@ export const certificateHandlers: RpcHandlers<Methods, RpcCallContext> = {
 
   'pki.revocations': async (_params, { host }) => ({ lists: await readRevocations(host) }),
   'pki.revoke': revoke,
-  'pki.revoked': async (lists, context) =>
-    revoke(await readSignedRevocationLists(context.host, lists), context),
 
   'link.request': (_params, { host, identity, reconciler: { mutex } }) =>
     mutex.run(async () => ({ request: await requestNewIdentityKey(host, identity) })),

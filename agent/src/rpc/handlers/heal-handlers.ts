@@ -31,7 +31,6 @@ type HealMethods = Pick<
   | 'peer.view'
   | 'peer.independence'
   | 'peer.witness'
-  | 'peer.lastQuorum'
   | 'peer.logEntry'
   | 'peer.outages'
   | 'peer.reportClone'
@@ -74,11 +73,6 @@ export const healHandlers: RpcHandlers<HealMethods, RpcCallContext> = {
   }),
 
   'peer.witness': async (_params, { reconciler: { healer } }) => ({ quorum: await healer.lastQuorum() }),
-
-  async 'peer.lastQuorum'(_params, { reconciler: { healer } }) {
-    const quorum = await healer.lastQuorum();
-    return { quorum: quorum && { ageMs: quorum.ageMs, serving: quorum.serving, absent: quorum.absent } };
-  },
 
   async 'peer.logEntry'({ index }, { host }) {
     const spec = await host.store.spec();

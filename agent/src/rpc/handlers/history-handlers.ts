@@ -14,23 +14,11 @@ export const historyHandlers: RpcHandlers<HistoryMethods, RpcCallContext> = {
   }),
   'history.resolve': (params, context) => context.keyHistory.resolve(params, disconnectSignal(context)),
   'history.countDated': (params, context) => context.keyHistory.countDated(params, disconnectSignal(context)),
-  'history.log': async (params, context) => {
-    const { changes, more, historyAfter } = await context.keyHistory.changes(
-      { ...params, history: null, isUnfiltered: true },
-      disconnectSignal(context),
-    );
-    // Older coordinators reject unknown fields.
-    return { changes: changes.map(({ leased: _, ...change }) => change), more, historyAfter };
-  },
   'history.changes': (params, context) => context.keyHistory.changes(params, disconnectSignal(context)),
   'history.deletedObjects': (params, context) =>
     context.keyHistory.deletedObjects(params, disconnectSignal(context)),
   'history.findDeleted': (params, context) =>
     context.keyHistory.findDeleted(params, disconnectSignal(context)),
-  'history.replayKeys': (params, context) =>
-    context.keyHistory.replays.untilDisconnected(params, disconnectSignal(context)),
-  'history.replay': (params, context) =>
-    context.keyHistory.replays.untilDisconnected(params, disconnectSignal(context)),
   'history.replayAndKeep': (params, context) =>
     context.keyHistory.replays.keep(params, disconnectSignal(context)),
   'salvage.survey': (params, context) => context.salvage.survey(params, disconnectSignal(context)),

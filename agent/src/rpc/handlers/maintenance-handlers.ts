@@ -4,7 +4,6 @@
  * that the agent does not mistake it for a hang.
  */
 import { BoltError } from '@etcd-agent/etcd';
-import { connectionsTo } from '@etcd-agent/platform';
 import type { AgentMethods, RpcHandlers } from '@etcd-agent/protocol';
 import { drainText, Fault } from '@etcd-agent/protocol';
 import { readV2Usage } from '../../backup/disk-report/members-on-disk.js';
@@ -15,7 +14,6 @@ import { etcdOptionProblems } from '../../member/binary/option-problems.js';
 import { clientConnections } from '../../member/client-connections.js';
 import { databaseReadAttempts, readDatabase } from '../../member/data/read-database.js';
 import { resolveBinarySelector } from '../../member/install/activate-binary.js';
-import { localEndpoint } from '../../member/local-endpoint.js';
 import type { RpcCallContext } from '../call-context.js';
 import { guardedDefrag } from '../guarded-defrag.js';
 import { guardedRestart, missingSpecFault } from '../guarded-restart.js';
@@ -25,7 +23,6 @@ type MaintenanceMethods = Pick<
   | 'etcd.restart'
   | 'etcd.trial'
   | 'etcd.storedMembers'
-  | 'etcd.clients'
   | 'etcd.connections'
   | 'etcd.plaintextConnections'
   | 'etcd.upgradeFacts'
@@ -55,6 +52,7 @@ export const maintenanceHandlers: RpcHandlers<MaintenanceMethods, RpcCallContext
       readV2Usage(host, dataDir),
     ]);
     const { v2Keys = null, v2Requests = null } = traces ?? {};
+    // For 0.6.0: its coordinator requires `memberChangesInLog`. Afterward, delete the field.
     return { freeBytes, memberChangesInLog: null, v2Keys, v2Requests };
   },
 
@@ -68,19 +66,6 @@ export const maintenanceHandlers: RpcHandlers<MaintenanceMethods, RpcCallContext
       if (error instanceof BoltError) throw new Fault('failed', error.message);
       throw error;
     }
-  },
-
-  async 'etcd.clients'(_params, { host, reconciler: { healer } }) {
-    const spec = await healer.spec();
-    if (spec === undefined) throw missingSpecFault();
-    const http = spec.etcd.listenClientURLs.filter((url) => url.startsWith('http:'));
-    const ports = [await localEndpoint(host, spec), ...http].map((url) => Number(url.split(':').at(-1)));
-    const found = new Map<string, number>();
-    for (const port of new Set(ports))
-      for (const [address, count] of await connectionsTo(port))
-        found.set(address, (found.get(address) ?? 0) + count);
-    const clients = [...found].map(([address, connections]) => ({ address, connections }));
-    return { clients: clients.sort((a, b) => b.connections - a.connections).slice(0, 1_000) };
   },
 
   'etcd.connections': (_params, { host }) => clientConnections(host, 'all'),

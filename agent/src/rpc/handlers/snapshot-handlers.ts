@@ -70,9 +70,8 @@ export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
     const cluster = (await host.store.spec())?.cluster.name;
     return { names: names.filter((name) => clusterFromSnapshotName(name) === cluster) };
   },
-  async 'snapshot.check'({ sha256, withWarnings }, { snapshots, zeroed }) {
+  async 'snapshot.check'({ sha256 }, { snapshots, zeroed }) {
     const { defect, warnings } = await snapshots.check(sha256);
-    if (!withWarnings) return { defect };
     return { defect, warnings: [...warnings, ...(await zeroed.warningsOf(sha256))] };
   },
   'snapshot.zeroed': async ({ found }, { zeroed }) => ({ unsettled: await zeroed.examine(found) }),
@@ -82,8 +81,6 @@ export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
       readDiskCapacity(host.files, dataDir, snapshotDir ?? host.paths.snapshotsDir, await snapshots.store()),
     ),
   'snapshot.progress': (_params, { snapshots }) => snapshots.progress(),
-  'snapshot.begin': (file, { snapshots }) => snapshots.beginUpload(file),
-  'snapshot.piece': (piece, { snapshots }) => snapshots.receivePiece(piece),
   'snapshot.beginBinary': (file, { snapshots }) => snapshots.beginUpload(file),
   'snapshot.binaryPiece': (piece, { snapshots }) => snapshots.receivePiece(piece),
   'snapshot.verify': ({ sha256, trial }, { snapshots }) => snapshots.verify(sha256, trial),
@@ -92,10 +89,6 @@ export const snapshotHandlers: RpcHandlers<SnapshotMethods, RpcCallContext> = {
   'snapshot.ofDatabase': (_params, { snapshots }) => snapshots.copyDatabase(),
   'snapshot.ofOperation': ({ operation }, { snapshots }) => snapshots.snapshotQuarantine(operation),
   'snapshot.ofWal': (_params, { snapshots }) => snapshots.snapshotMember(),
-  async 'snapshot.read'({ sha256, offset }, { snapshots }) {
-    const { bytes, attachment } = await snapshots.read(sha256, offset);
-    return { bytes, piece: { sha256, offset, data: Buffer.from(attachment).toString('base64') } };
-  },
   'snapshot.readBinary': ({ sha256, offset }, { snapshots }) => snapshots.read(sha256, offset),
   async 'snapshot.forget'({ sha256 }, { host, snapshots }) {
     // Do not delete snapshots during an operation, because an interrupted restore needs its snapshot to resume.

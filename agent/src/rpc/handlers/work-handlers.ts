@@ -52,7 +52,7 @@ interface CopyParams {
 }
 
 /** These methods create the copy that their `sha256` names. */
-const receives = /^snapshot\.(begin|piece|binaryPiece|pull)/;
+const receives = /^snapshot\.(beginBinary|binaryPiece|pull)/;
 /** These return a copy that they have only read. */
 const tests = /^snapshot\.(verify|test)/;
 

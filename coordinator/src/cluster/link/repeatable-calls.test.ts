@@ -9,8 +9,6 @@ it.each([
   ['member.replace', { dryRun: true }, true],
   ['pki.replace', { rollBack: false }, false],
   ['pki.replace', { rollBack: true }, true],
-  ['history.replay', { uploaded: {} }, false],
-  ['history.replayKeys', { uploaded: {} }, false],
 ] as const)('after a lost response, %s with %j is repeated: %s', (method, params, expected) => {
   expect(isRepeatable(method, params as never)).toBe(expected);
 });

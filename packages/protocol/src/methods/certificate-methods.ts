@@ -2,7 +2,6 @@
 import * as z from 'zod';
 import { defineMethods, pemSchema } from '../rpc/method-table.js';
 import { revocationsSchema } from '../schemas/certificates.js';
-import { fileChunkSchema } from '../schemas/chunks.js';
 import { sha256Schema } from '../schemas/scalars.js';
 import { existingMemberSchema, existingTlsSchema } from '../schemas/spec/adoption.js';
 import { rehearsalResultSchema } from '../schemas/spec/rehearsal.js';
@@ -70,16 +69,9 @@ export const certificateMethods = defineMethods({
   /**
    * Installs the certificates issued for the CSRs from `pki.request`. Each certificate may be followed by its chain. If
    * a trust bundle contains several CAs, the signing CA comes first. Fails if a certificate does not match its key.
-   */
-  'pki.install': {
-    roles: ['coordinator'],
-    params: nodeCertificatesSchema,
-    result: z.strictObject({ etcdSha256: sha256Schema, peerSha256: sha256Schema }),
-  },
-  /**
-   * Like `pki.install`, but then tests a connection to the local etcd member. `problem` is set if the connection worked
-   * with the old certificates but fails with the new ones. In that case, the old certificates are reinstalled if
-   * `rollBack` is true.
+   *
+   * The agent then tests a connection to the local etcd member. `problem` is set if the connection worked with the old
+   * certificates but fails with the new ones. In that case, the old certificates are reinstalled if `rollBack` is true.
    */
   'pki.replace': {
     roles: ['coordinator'],
@@ -146,15 +138,6 @@ export const certificateMethods = defineMethods({
   'link.renew': {
     roles: ['coordinator'],
     params: z.strictObject({ certificate: pemSchema, agentCa: pemSchema }),
-    result: z.strictObject({}),
-  },
-  /**
-   * Legacy version of `pki.revoke`, for agents running 0.1.0. Replaces the node's revocation lists with two DER-encoded
-   * CRLs, which must be signed by the node's CAs.
-   */
-  'pki.revoked': {
-    roles: ['coordinator'],
-    params: z.strictObject({ etcd: fileChunkSchema.shape.data, peer: fileChunkSchema.shape.data }),
     result: z.strictObject({}),
   },
   /**

@@ -1,4 +1,4 @@
-/** Methods that report on a node's disks. They require agent level 11, unless noted. */
+/** Methods that report on a node's disks. */
 
 import * as z from 'zod';
 import { defineMethods } from '../rpc/method-table.js';
@@ -41,7 +41,7 @@ const dataDamageSchema = z.discriminatedUnion('kind', [
 export type DataDamage = z.infer<typeof dataDamageSchema>;
 
 export const diskMethods = defineMethods({
-  /** Checks the database if etcd is stopped, which can take a minute. Requires agent level 12. */
+  /** Checks the database if etcd is stopped, which can take a minute. */
   'disk.damage': { roles: ['coordinator'], params: z.strictObject({}), result: dataDamageSchema },
   'disk.budget': { roles: ['coordinator'], params: z.strictObject({}), result: diskBudgetSchema },
   /** `availableBytes` is the free space plus the size of the database and the snapshots. */

@@ -37,7 +37,7 @@ export const etcdMethods = defineMethods({
       by: z.string().min(1).max(200),
       /**
        * If true, the operator has accepted the downtime that a restart causes in a cluster with fewer than three
-       * members or, from agent level 8, in any cluster during a NOSPACE alarm.
+       * members or in any cluster during a NOSPACE alarm.
        */
       stopsService: z.literal(true).optional(),
       /**
@@ -74,7 +74,7 @@ export const etcdMethods = defineMethods({
     result: z.strictObject({
       /** Free space on the data directory's file system. */
       freeBytes: z.number().min(0),
-      /** The number of membership changes in the WAL. Only older agents report it; current agents send null. */
+      /** For 0.6.0: its coordinator requires this field, which is always null. Afterward, delete it. */
       memberChangesInLog: z.int().min(0).nullable(),
       /**
        * `v2Keys` counts the v2 keys in the latest raft snapshot. `v2Requests` counts the v2 requests in the WAL after
@@ -89,16 +89,6 @@ export const etcdMethods = defineMethods({
     roles: ['coordinator'],
     params: z.strictObject({}),
     result: z.strictObject({ members: z.array(reportedMemberSchema.omit({ name: true })).max(100) }),
-  },
-  /** Lists client connections to this node's etcd, including those from agents and the coordinator. */
-  'etcd.clients': {
-    roles: ['coordinator'],
-    params: z.strictObject({}),
-    result: z.strictObject({
-      clients: z
-        .array(z.strictObject({ address: z.string().max(100), connections: z.int().min(1) }))
-        .max(1_000),
-    }),
   },
   /** Lists the connections to all of the member's client listeners. */
   'etcd.connections': {

@@ -9,7 +9,6 @@ import {
   guardResultViewSchema,
   healingPauseSchema,
   healStatusSchema,
-  lastQuorumSchema,
   peerViewSchema,
   witnessedQuorumSchema,
 } from '../schemas/member/healing.js';
@@ -35,12 +34,6 @@ export const healingMethods = defineMethods({
     roles: ['peer'],
     params: z.strictObject({}),
     result: z.strictObject({ quorum: witnessedQuorumSchema.nullable() }),
-  },
-  /** `peer.witness` without the barrier, for agents of level 14. */
-  'peer.lastQuorum': {
-    roles: ['peer'],
-    params: z.strictObject({}),
-    result: z.strictObject({ quorum: lastQuorumSchema.nullable() }),
   },
   /** Returns a digest of the raft entry at `index`, or null if the member's WAL does not have it. */
   'peer.logEntry': {

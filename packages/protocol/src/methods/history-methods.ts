@@ -1,4 +1,4 @@
-/** RPC methods for the key history and the log archive. They require agent level 10, unless noted. */
+/** RPC methods for the key history and the log archive. */
 
 import * as z from 'zod';
 import { rpcLimits } from '../rpc/limits.js';
@@ -114,21 +114,21 @@ const keyChangeSchema = z.strictObject({
   /** The common prefix if `keys` is greater than 1. */
   key: escaped,
   keys: count,
-  /** The number of deleted keys that had a lease. `history.log` omits this field. */
+  /** The number of deleted keys that had a lease. */
   leased: count.optional(),
   user: escaped.nullable(),
   value: escaped.optional(),
   /** Whether the key or the value was truncated. */
   truncated: z.boolean(),
-  /** Set if `key` is a Kubernetes Namespace or CRD, and `keys` counts its objects. `history.log` lists them separately. */
+  /** Set if `key` is a Kubernetes Namespace or CRD, and `keys` counts its objects. */
   cascade: cascadeSchema.optional(),
-  /** Set for a Kubernetes deletion, if `groupsDeletions` was requested. `key` is its main root, and `keys` counts its objects. */
+  /** Set for a Kubernetes deletion. `key` is its main root, and `keys` counts its objects. */
   objects: z
     .strictObject({
       /** The API server's prefix, unescaped. */
       registry: z.string(),
       lastRootRevision: count,
-      /** The names of all roots. A large deletion, or an agent before level 13, has only the first few. */
+      /** The names of all roots. A large deletion has only the first few. */
       names: z.array(escaped),
       roots: count,
       isTerminating: z.boolean(),
@@ -177,16 +177,11 @@ const logQuerySchema = z.strictObject({
   values: z.boolean(),
 });
 
-const replaySchema = z.strictObject({
-  sha256: sha256Schema,
-  uploaded: z.strictObject({ history: historySchema, index: count, sha256: sha256Schema }).optional(),
-  target: replayTargetSchema,
-});
 /** A database may be reduced to the keys that meet all of these conditions. */
 export const keySelectionSchema = z.strictObject({
   prefix: logQuerySchema.shape.prefix,
   deletedAfter: count.optional(),
-  /** A Kubernetes Namespace or CRD, with its contents and their dependents. Requires level 12. */
+  /** A Kubernetes Namespace or CRD, with its contents and their dependents. */
   objectsOf: cascadeSchema.shape.target.optional(),
 });
 export type KeySelection = z.infer<typeof keySelectionSchema>;
@@ -212,7 +207,7 @@ export const historyMethods = defineMethods({
     params: z.strictObject({ history: historySchema, atMs: count }),
     result: timeResolutionSchema,
   },
-  /** Counts the revisions whose time this host knows. Requires level 11. */
+  /** Counts the revisions whose time this host knows. */
   'history.countDated': {
     roles: ['coordinator'],
     /** A `history` of null is the current one. */
@@ -223,18 +218,12 @@ export const historyMethods = defineMethods({
     result: z.strictObject({ dated: count }),
   },
   /** Lists the newest changes under a prefix. The result has keys and values, so it must not be logged or stored. */
-  'history.log': {
-    roles: ['coordinator'],
-    params: logQuerySchema,
-    result: keyChangeLogSchema,
-  },
-  /** Supersedes `history.log` at level 11. */
   'history.changes': {
     roles: ['coordinator'],
     /** A `history` of null is the current one. */
     params: logQuerySchema.extend({
       history: historySchema.nullable(),
-      /** Lists each Kubernetes deletion as one change. Requires level 12. */
+      /** For 0.6.0: its coordinator sends this flag, and its agent needs it, unless `deletion` is set. Afterward, delete it. */
       groupsDeletions: z.boolean().optional(),
       /** Lists only one cascade of the key in `prefix`: the latest, or the one that includes `revision`. */
       deletion: z
@@ -246,11 +235,11 @@ export const historyMethods = defineMethods({
       compacted: count.nullable(),
       /** Whether routine Kubernetes changes were left out. */
       omitsRoutine: z.boolean().optional(),
-      /** With `groupsDeletions` under a Kubernetes prefix, the newest deletions beyond the limit, oldest first. */
+      /** Under a Kubernetes prefix, the newest deletions beyond the limit, oldest first. */
       earlierDeletions: z.array(keyChangeSchema).optional(),
     }),
   },
-  /** Finds deleted Kubernetes objects by `KIND/[NAMESPACE/]NAME` or key, with one result for each name. Requires level 13. */
+  /** Finds deleted Kubernetes objects by `KIND/[NAMESPACE/]NAME` or key, with one result for each name. */
   'history.findDeleted': {
     roles: ['coordinator'],
     params: z.strictObject({
@@ -264,7 +253,7 @@ export const historyMethods = defineMethods({
   /**
    * Stores the Kubernetes objects whose roots were deleted from `first` to `last`, as a file of log segments. Each entry is
    * a protobuf message with the key, the last intact value if it is known, the root's name, and three flags: whether the object
-   * is a root, whether it had a lease, and from level 13, whether it is unrelated turnover. Requires level 12.
+   * is a root, whether it had a lease, and whether it is unrelated turnover.
    */
   'history.deletedObjects': {
     roles: ['coordinator'],
@@ -278,23 +267,18 @@ export const historyMethods = defineMethods({
     result: z.strictObject({ file: storedSnapshotSchema, historyAfter: count.nullable() }),
   },
   /**
-   * Replays the log onto a stored snapshot. The result is stored until the caller disconnects. `uploaded` names segments
-   * that were sent with `snapshot.begin`, and the raft index of the snapshot; otherwise, this host's archive is used.
-   */
-  'history.replay': { roles: ['coordinator'], params: replaySchema, result: replayedSchema },
-  /** Like `history.replay`, but the result may lack the keys without the prefix or a delete after `deletedAfter`. Requires level 11. */
-  'history.replayKeys': {
-    roles: ['coordinator'],
-    params: replaySchema.extend({ keys: keySelectionSchema }),
-    result: replayedSchema,
-  },
-  /**
-   * Supersedes both replay methods at level 12. The replay and its result outlive the connection. A request with the same
-   * `requestId` gets the same result. With `reuse`, so does any equal request, unless it is for the end of this host's log.
+   * Replays the log onto a stored snapshot. `uploaded` names segments that were sent with `snapshot.beginBinary`, and the
+   * raft index of the snapshot; otherwise, this host's archive is used. The result may lack the keys that `keys` does not select.
+   *
+   * The replay and its result outlive the connection. A request with the same `requestId` gets the same result. With
+   * `reuse`, so does any equal request, unless it is for the end of this host's log.
    */
   'history.replayAndKeep': {
     roles: ['coordinator'],
-    params: replaySchema.extend({
+    params: z.strictObject({
+      sha256: sha256Schema,
+      uploaded: z.strictObject({ history: historySchema, index: count, sha256: sha256Schema }).optional(),
+      target: replayTargetSchema,
       keys: keySelectionSchema.optional(),
       reuse: z.boolean(),
       requestId: z.uuid(),

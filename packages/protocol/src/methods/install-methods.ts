@@ -1,7 +1,7 @@
 /** RPC methods for installing etcd. */
 import * as z from 'zod';
 import { defineMethods } from '../rpc/method-table.js';
-import { binaryChunkSchema, bytesReceivedSchema, fileChunkSchema } from '../schemas/chunks.js';
+import { binaryChunkSchema, bytesReceivedSchema } from '../schemas/chunks.js';
 import {
   etcdFileBytesMax,
   etcdInstallationSchema,
@@ -26,11 +26,8 @@ export const installMethods = defineMethods({
    * from that offset. Deletes any other uploads that were never installed. Fails if installation is not allowed or
    * there is not enough disk space.
    */
-  'install.begin': { roles: ['coordinator'], params: announcedEtcdFile, result: bytesReceivedSchema },
-  /** Appends a chunk to the upload and syncs it to disk before responding. A chunk with the wrong offset is ignored. */
-  'install.piece': { roles: ['coordinator'], params: fileChunkSchema, result: bytesReceivedSchema },
-  /** Like `install.begin`, and confirms that the agent accepts `install.binaryPiece`. */
   'install.beginBinary': { roles: ['coordinator'], params: announcedEtcdFile, result: bytesReceivedSchema },
+  /** Appends a chunk to the upload and syncs it to disk before responding. A chunk with the wrong offset is ignored. */
   'install.binaryPiece': { roles: ['coordinator'], params: binaryChunkSchema, result: bytesReceivedSchema },
   /** Verifies the uploaded release, then extracts and activates the etcd, etcdctl and etcdutl binaries. Idempotent. */
   'install.file': {

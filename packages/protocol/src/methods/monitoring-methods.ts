@@ -21,7 +21,7 @@ export const monitoringMethods = defineMethods({
   'webhook.status': { roles: ['coordinator'], params: z.strictObject({}), result: webhookStatusSchema },
   /** Posts a test message to the stored URL, without retrying. */
   'webhook.test': { roles: ['coordinator'], params: z.strictObject({}), result: webhookDeliveryResultSchema },
-  /** Returns the agent's recent webhook deliveries. Older agents lack this method. */
+  /** Returns the agent's recent webhook deliveries. */
   'peer.deliveries': { roles: ['peer'], params: z.strictObject({}), result: peerDeliveriesSchema },
   /** Returns the agent's time and the serial numbers in its client revocation list. Used by peers that serve metrics. */
   'peer.monitoring': {

@@ -1,4 +1,4 @@
-/** RPC methods that review a snapshot on its host and copy it to other hosts. They require agent level 12. */
+/** RPC methods that review a snapshot on its host and copy it to other hosts. */
 
 import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
@@ -84,7 +84,7 @@ export const restoreSourceMethods = defineMethods({
    */
   'snapshot.pull': {
     roles: ['coordinator'],
-    params: snapshotMethods['snapshot.begin'].params.extend({
+    params: snapshotMethods['snapshot.beginBinary'].params.extend({
       from: peerIdentity.extend({ address: z.string().min(1).max(255), port: portSchema }),
     }),
     result: z.discriminatedUnion('kind', [

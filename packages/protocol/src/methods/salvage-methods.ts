@@ -1,5 +1,5 @@
 /**
- * RPC methods that combine the surviving data of several hosts. They require agent level 12. The fields are described
+ * RPC methods that combine the surviving data of several hosts. The fields are described
  * in the etcd package's `salvage/sources.ts`, and contain no key or value.
  */
 

@@ -1,7 +1,7 @@
 /** RPC methods for snapshots and their uploads. */
 import * as z from 'zod';
 import { defineMethods } from '../rpc/method-table.js';
-import { binaryChunkSchema, bytesReceivedSchema, fileChunkSchema } from '../schemas/chunks.js';
+import { binaryChunkSchema, bytesReceivedSchema } from '../schemas/chunks.js';
 import { etcdBinarySelectorSchema } from '../schemas/host/etcd-install.js';
 import { pathSchema, sha256Schema } from '../schemas/scalars.js';
 import {
@@ -37,7 +37,7 @@ export const snapshotMethods = defineMethods({
       schedule: snapshotScheduleSchema.nullable(),
     }),
   },
-  /** Like `snapshot.list`, but works without the snapshot directory. Requires agent level 14. */
+  /** Like `snapshot.list`, but works without the snapshot directory. */
   'snapshot.available': {
     roles: ['coordinator'],
     params: z.strictObject({}),
@@ -50,31 +50,35 @@ export const snapshotMethods = defineMethods({
       unreadable: z.string().nullable(),
     }),
   },
-  /** Tests whether a directory can store backups. Requires agent level 14. */
+  /** Tests whether a directory can store backups. */
   'snapshot.testDirectory': {
     roles: ['coordinator'],
     params: z.strictObject({ dir: pathSchema }),
     result: z.strictObject({ isReadableByOthers: z.boolean() }),
   },
-  /** Lists the wrong and damaged snapshots, which `snapshot.list` shows as unverified. Older agents lack this method. */
+  /** Lists the wrong and damaged snapshots, which `snapshot.list` shows as unverified. */
   'snapshot.defects': {
     roles: ['coordinator'],
     params: z.strictObject({}),
     result: z.strictObject({ defects: z.record(snapshotNameSchema, snapshotDefectSchema) }),
   },
-  /** Lists the scheduled snapshots that `snapshot.list` omits for lack of valid metadata. Older agents lack this method. */
+  /** Lists the scheduled snapshots that `snapshot.list` omits for lack of valid metadata. */
   'snapshot.withoutMetadata': {
     roles: ['coordinator'],
     params: z.strictObject({}),
     result: z.strictObject({ names: z.array(snapshotNameSchema).max(storedSnapshotsMax) }),
   },
-  /** Checks the database in a stored snapshot, and records any damage. Older agents lack this method. */
+  /** Checks the database in a stored snapshot, and records any damage. */
   'snapshot.check': {
     roles: ['coordinator'],
-    params: z.strictObject({ sha256: sha256Schema, withWarnings: z.literal(true).optional() }),
+    params: z.strictObject({
+      sha256: sha256Schema,
+      /** For 0.6.0: its coordinator sends this flag, and its agent needs it. Afterward, delete the field. */
+      withWarnings: z.literal(true).optional(),
+    }),
     result: z.strictObject({
       defect: snapshotDefectSchema.nullable(),
-      /** Uncertain signs of damage. Sent only on request, because older coordinators reject the field. */
+      /** Uncertain signs of damage. */
       warnings: z.array(z.string()).optional(),
     }),
   },
@@ -88,18 +92,8 @@ export const snapshotMethods = defineMethods({
     result: z.strictObject({ unsettled: z.array(zeroedRecordSchema) }),
   },
   /**
-   * Starts or resumes a snapshot upload (see `install.begin`). If the host already has the snapshot, `received` equals
+   * Starts or resumes a snapshot upload (see `install.beginBinary`). If the host already has the snapshot, `received` equals
    * the snapshot's size.
-   */
-  'snapshot.begin': {
-    roles: ['coordinator'],
-    params: announcedSnapshot,
-    result: bytesReceivedSchema,
-  },
-  'snapshot.piece': { roles: ['coordinator'], params: fileChunkSchema, result: bytesReceivedSchema },
-  /**
-   * Like `snapshot.begin`, and confirms that the agent accepts `snapshot.binaryPiece`. An older agent closes the
-   * connection if it receives a binary frame.
    */
   'snapshot.beginBinary': { roles: ['coordinator'], params: announcedSnapshot, result: bytesReceivedSchema },
   'snapshot.binaryPiece': { roles: ['coordinator'], params: binaryChunkSchema, result: bytesReceivedSchema },
@@ -139,21 +133,16 @@ export const snapshotMethods = defineMethods({
   },
   /**
    * Like `snapshot.ofOperation`, but for the current data directory of a member that has no quorum. Fails with `busy`
-   * while etcd is still writing to its database. Requires agent level 11.
+   * while etcd is still writing to its database.
    */
   'snapshot.ofWal': { roles: ['coordinator'], params: z.strictObject({}), result: storedSnapshotSchema },
-  /** The running task, and the size of its temporary files. Requires agent level 11. */
+  /** The running task, and the size of its temporary files. */
   'snapshot.progress': {
     roles: ['coordinator'],
     params: z.strictObject({}),
     result: z.strictObject({ task: z.string().max(200).nullable(), writtenBytes: z.int().min(0) }),
   },
   /** Reads a chunk of a stored snapshot, starting at `offset`. Returns an empty chunk at the end of the file. */
-  'snapshot.read': {
-    roles: ['coordinator'],
-    params: z.strictObject({ sha256: sha256Schema, offset: z.int().min(0) }),
-    result: z.strictObject({ bytes: z.int().min(1), piece: fileChunkSchema }),
-  },
   'snapshot.readBinary': {
     roles: ['coordinator'],
     params: z.strictObject({ sha256: sha256Schema, offset: z.int().min(0) }),
@@ -171,7 +160,7 @@ export const snapshotMethods = defineMethods({
   /** Tests a destination from this host by writing a small object. Stores nothing on the host. */
   's3.check': {
     roles: ['coordinator'],
-    /** `log` also tests the prefix of the log archive, and requires agent level 10. */
+    /** `log` also tests the prefix of the log archive. */
     params: z.strictObject({ config: uploadConfigSchema, log: z.literal(true).optional() }),
     result: s3DestinationCheckSchema,
   },

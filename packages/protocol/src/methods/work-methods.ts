@@ -1,6 +1,6 @@
 /**
  * Methods that tie the working copies on a host to the command that needs them. A working copy is a database that a
- * command has sent to the host or built there. The methods require agent level 15.
+ * command has sent to the host or built there.
  */
 import * as z from 'zod';
 import { defineMethods } from '../rpc/method-table.js';

@@ -2,26 +2,10 @@
 import * as z from 'zod';
 import { sha256Schema } from './scalars.js';
 
-/**
- * Chunk size before base64 encoding. A chunk must be small enough to fit in one WebSocket message and to be synced to a
- * slow disk before the RPC times out.
- */
+/** A chunk must be small enough to fit in one WebSocket message, and to be synced to a slow disk before the RPC times out. */
 export const fileChunkBytesMax = 1024 * 1024;
 
-const chunkBase64 = z
-  .string()
-  .max(Math.ceil(fileChunkBytesMax / 3) * 4)
-  .regex(/^[A-Za-z0-9+/]*={0,2}$/, 'is not base64');
-
-/** A file chunk that starts at `offset`. `sha256` identifies the file. */
-export const fileChunkSchema = z.strictObject({
-  sha256: sha256Schema,
-  offset: z.int().min(0),
-  data: chunkBase64,
-});
-export type FileChunk = z.infer<typeof fileChunkSchema>;
-
-/** A chunk that is sent as raw bytes, which takes much less CPU time than base64 in JSON. */
+/** A file chunk that starts at `offset`, as raw bytes. `sha256` identifies the file. */
 export const binaryChunkSchema = z.strictObject({
   sha256: sha256Schema,
   offset: z.int().min(0),

@@ -43,8 +43,6 @@ import { type Bounds, type HistoryFiles, scanFiles } from './scan-files.js';
 export interface ListChangesJob
   extends Omit<RpcParams<AgentMethods, 'history.changes'>, 'history'>,
     HistoryFiles {
-  /** Lists Kubernetes changes like any others, for older coordinators. */
-  readonly isUnfiltered?: boolean;
   /** Lets the search stop some way beyond a delete, even if the list is not full. */
   readonly isQuick: boolean;
 }
@@ -52,9 +50,8 @@ export interface ListChangesJob
 interface Listing {
   readonly list: ChangeList;
   readonly ranges: readonly KeyRange[];
-  readonly filter: kubernetes.LogFilter | undefined;
+  readonly filter: kubernetes.LogFilter;
   readonly isQuick: boolean;
-  readonly groupsDeletions: boolean;
   /** Set if a quick search has left older changes unread. */
   hasStoppedEarly: boolean;
 }
@@ -64,7 +61,7 @@ const resultBytesMax = 900 * 1024;
 const earlierDeletionsMax = 20;
 
 export async function listChanges(job: ListChangesJob): Promise<RpcResult<AgentMethods, 'history.changes'>> {
-  const { deletion, isQuick, groupsDeletions = false } = job;
+  const { deletion, isQuick } = job;
   const [samples, segments] = await Promise.all([
     readTimeline(job.timelineDir, job.history),
     listSegments(job.logDir, job.history),
@@ -78,18 +75,11 @@ export async function listChanges(job: ListChangesJob): Promise<RpcResult<AgentM
     (...pair) => areRevisionsFarApart(samples, ...pair),
     deletion?.root,
   );
-  const listing: Listing = {
-    list,
-    ranges,
-    filter: job.isUnfiltered ? undefined : filter,
-    isQuick,
-    groupsDeletions,
-    hasStoppedEarly: false,
-  };
+  const listing: Listing = { list, ranges, filter, isQuick, hasStoppedEarly: false };
   let isListFull = false;
   const floor = await scanFiles(job, segments, { after, until }, async (readAt, last, member) => {
-    await listing.filter?.open(readAt);
-    if (!isQuick) await listing.filter?.readPast(readAt, 0);
+    await filter.open(readAt);
+    if (!isQuick) await filter.readPast(readAt, 0);
     if (deletion === undefined) {
       const older = isListFull
         ? undefined
@@ -97,27 +87,24 @@ export async function listChanges(job: ListChangesJob): Promise<RpcResult<AgentM
       if (older !== undefined) return older;
       isListFull = true;
       // A busy Kubernetes cluster fills the list within seconds, so the search for deletions continues.
-      if (
-        !groupsDeletions ||
-        !filter.isKubernetes ||
-        byUsers(filter.deletions(after, until)).length >= job.limit
-      )
+      if (!filter.isKubernetes || byUsers(filter.deletions(after, until)).length >= job.limit)
         return undefined;
     } else if (filter.find(deletion.revision)?.isComplete) return undefined;
     return Math.min(last, await compactedRevision(readAt));
   });
 
-  const deletions = groupsDeletions
-    ? newestDeletions(filter.deletions(after, until), job.limit).map(summarizeDeletion)
-    : [];
+  const deletions =
+    deletion === undefined
+      ? newestDeletions(filter.deletions(after, until), job.limit).map(summarizeDeletion)
+      : [];
   const authors = new ChangeAuthors([...list.finish(), ...deletions.map(({ row }) => row)], samples);
   if (deletion === undefined) await readRequests(job, segments, authors);
   const { rows, more } = list.summarize(authors);
-  const cascades = deletion ? [filter.find(deletion.revision) ?? []].flat() : filter.listedCascades();
-  const grouped = [
-    ...cascades.map((cascade) => describeCascadingDelete(cascade, deletion !== undefined)),
-    ...deletions.map((each) => describeDeletion(each, authors, filter)),
-  ];
+  const cascade = deletion && filter.find(deletion.revision);
+  const grouped =
+    cascade === undefined
+      ? deletions.map((each) => describeDeletion(each, authors, filter))
+      : [describeCascadingDelete(cascade, true)];
   const described = withCascadingDeletes(
     rows.map((row) => describeChangeRow(row, prefix.length, job.values)),
     grouped,
@@ -138,7 +125,7 @@ export async function listChanges(job: ListChangesJob): Promise<RpcResult<AgentM
   const earlier = grouped.filter((row) => row.objects?.isRoutine === false && !listed.includes(row));
   return {
     changes,
-    ...(groupsDeletions &&
+    ...(deletion === undefined &&
       filter.isKubernetes && {
         earlierDeletions: earlier
           .slice(0, earlierDeletionsMax)
@@ -182,13 +169,13 @@ async function addChanges(
 ): Promise<number | undefined> {
   const { list, ranges, filter, isQuick } = listing;
   const selects = (key: Uint8Array) => ranges.some((range) => isInRange(key, range));
-  const hides = (change: StoredChange) => filter?.isRoutine(change) === true;
+  const hides = (change: StoredChange) => filter.isRoutine(change);
   const leases = new LeaseCounter(readAt, { selects, hides }, member, await allocatedBytes(readAt));
   const take = async (change: StoredChange) => {
     if (change.revision <= after) return false;
     if (hides(change)) return true;
-    await filter?.readPast(readAt, change.revision);
-    if (listing.groupsDeletions ? filter?.isPartOfDeletion(change) : filter?.absorbs(change)) {
+    await filter.readPast(readAt, change.revision);
+    if (filter.isPartOfDeletion(change)) {
       list.addBoundary();
       return true;
     }

@@ -2,13 +2,7 @@
 
 import type { SnapshotDigestResult } from '@etcd-agent/etcd';
 import { FileError, ignoreErrors, syncFile } from '@etcd-agent/platform';
-import {
-  type BinaryChunk,
-  Fault,
-  type FileChunk,
-  fileChunkBytesMax,
-  type StoredSnapshot,
-} from '@etcd-agent/protocol';
+import { type BinaryChunk, Fault, fileChunkBytesMax, type StoredSnapshot } from '@etcd-agent/protocol';
 import type { AgentHost } from '../../../host/agent-host.js';
 import {
   beginUpload,
@@ -56,7 +50,7 @@ export class SnapshotReceiver {
   }
 
   /** `bytes` is 0 if a previous agent process began the upload. */
-  async append(piece: FileChunk | BinaryChunk): Promise<{ received: number; bytes: number }> {
+  async append(piece: BinaryChunk): Promise<{ received: number; bytes: number }> {
     const current = this.current?.sha256 === piece.sha256 ? this.current : undefined;
     const { uploadDir } =
       current?.store ??

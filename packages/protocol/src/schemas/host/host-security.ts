@@ -8,7 +8,10 @@ const listenerSchema = z.enum(['agent', 'client', 'peer']);
 export const hostSecurityQuerySchema = z.strictObject({
   dataDir: pathSchema,
   walDir: pathSchema.optional(),
-  /** Whether the topology installs etcd from a file. Either value requests `blockedDirectory`. Requires agent level 12. */
+  /**
+   * Whether the topology installs etcd from a file.
+   * For 0.6.0: its coordinator omits this field in its first query. Afterward, require it.
+   */
   uploadsEtcd: z.boolean().optional(),
   /** The node's ports, each with the addresses of the other nodes that connect to it. */
   listeners: z

@@ -126,10 +126,7 @@ export const preflightBeginSchema = z.strictObject({
   client: endpointSchema,
   peer: endpointSchema,
   nonce: probeNonceSchema,
-  /**
-   * The agent does not bind the ports of its member, which may start at any time. Older coordinators omit this field,
-   * because they take a closed port for a firewall.
-   */
+  /** For 0.6.0: its coordinator sends this flag, and its agent binds the member's ports without it. Afterward, delete it. */
   sparesMemberPorts: z.literal(true).optional(),
   /** Set if the topology enables scheduled snapshots. */
   snapshots: z.strictObject({ dir: pathSchema.optional() }).optional(),

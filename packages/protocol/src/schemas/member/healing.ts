@@ -109,7 +109,7 @@ export const peerViewSchema = z.strictObject({
   snapshotAgeMs: z.int().min(0).nullable().optional(),
   /**
    * The agent's part in automatic maintenance: its member is next in line (`queued`) or is blocked (`defragmenting`),
-   * or other work on the node postpones defragmentation (`held`). Omitted otherwise, because older agents reject it.
+   * or other work on the node postpones defragmentation (`held`). Omitted otherwise.
    */
   maintenance: z.enum(['queued', 'defragmenting', 'held']).optional(),
   sights: z.array(reachabilitySchema).max(9),
@@ -122,15 +122,11 @@ export const peerViewSchema = z.strictObject({
 export type PeerView = z.infer<typeof peerViewSchema>;
 
 /** The last quorum in which an agent saw its own member serve. */
-export const lastQuorumSchema = z.strictObject({
+export const witnessedQuorumSchema = z.strictObject({
   ageMs: z.int().min(0),
   serving: z.array(hexIdSchema).max(32),
   /** The nodes whose etcd had already stopped before that quorum, and has not been seen since. */
   absent: z.array(nameSchema).max(32),
-});
-
-export const witnessedQuorumSchema = z.strictObject({
-  ...lastQuorumSchema.shape,
   /**
    * An entry that the voters committed without the absent nodes, with the commit index just after it. Omitted if the
    * agent cannot vouch for it, for example because its member has restarted.
