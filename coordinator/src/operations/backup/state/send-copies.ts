@@ -39,8 +39,6 @@ interface OutgoingCopy {
   text(): Promise<string>;
 }
 
-export const olderAgentText = 'the agent is too old to keep a copy';
-
 /** The full audit log would not fit into a copy. */
 const auditCharsMax = 256 * 1024;
 
@@ -79,7 +77,7 @@ export async function readAgentCopies(cluster: Cluster): Promise<AgentStateCopy[
   const responses = await withCopyHolders(cluster, [], (connections) =>
     queryAgents(connections, (link) => readAgentCopy(link, cluster.state)),
   );
-  return responses.responded.flatMap(({ value }) => value ?? []);
+  return responses.responded.map(({ value }) => value);
 }
 
 async function withCopyHolders<T>(
@@ -109,13 +107,11 @@ async function distribute(
   const copy = await prepare();
   const { newer } = planPush(
     copy.files,
-    responded.flatMap(({ value }) => value.stored ?? []),
+    responded.map(({ value }) => value.stored),
   );
   const version = headOf(historyOf(copy.files));
-  const update = async (link: NodeLink, stored: AgentStateCopy | undefined): Promise<AgentCopy> => {
+  const update = async (link: NodeLink, { holder, label }: AgentStateCopy): Promise<AgentCopy> => {
     const { nodeAddress } = link;
-    if (stored === undefined) return { nodeAddress, kind: 'missed', why: olderAgentText };
-    const { holder, label } = stored;
     const relation = newer.find((each) => each.holder === holder)?.relation;
     if (relation !== undefined) return { nodeAddress, kind: 'newer', holder, relation };
     if (label?.digest === version.digest) return { nodeAddress, kind: 'current' };

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import type { AgentMethods, DataDamage, MemberSpec, RpcParams, StoredSnapshot } from '@etcd-agent/protocol';
-import { currentAgentLevel, Fault } from '@etcd-agent/protocol';
+import { Fault } from '@etcd-agent/protocol';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import { fakeLink } from '../../../testing/fake-agents.js';
@@ -34,7 +34,6 @@ export const snapshotContent = {
 export class FakeNode {
   isAgentUp = true;
   isRunning = true;
-  level = currentAgentLevel;
   version = '3.5.16';
   program = 'package';
   freeBytes = 2 ** 40;
@@ -134,7 +133,6 @@ export class FakeNode {
   private reportHandlers(): Handlers {
     return {
       'agent.hello': () => this.link.hello,
-      'agent.level': () => ({ level: this.level }),
       'spec.get': () => ({ spec: this.spec ?? null }),
       'login.get': () => ({ login: null }),
       'adopt.status': () => ({ stage: 'none' }),
