@@ -42,7 +42,7 @@ export class CertificateWatch {
     const now = this.host.clock.now();
     for (const { name, notBefore, notAfter } of await certificateViews(this.host)) {
       const expiryStatus = classifyExpiry(
-        { notBefore: new Date(notBefore!), notAfter: new Date(notAfter) },
+        { notBefore: new Date(notBefore), notAfter: new Date(notAfter) },
         now,
       );
       const previous = this.known.get(name) ?? 'good';

@@ -75,8 +75,18 @@ export function observationOf(
       wal: { kind: 'present', clusterId: record.clusterId, memberId },
     },
     certificates: [
-      { name: 'etcd', sha256: sha, notAfter: '2036-01-01T00:00:00.000Z' },
-      { name: 'peer', sha256: sha, notAfter: '2036-01-01T00:00:00.000Z' },
+      {
+        name: 'etcd',
+        sha256: sha,
+        notBefore: '2020-01-01T00:00:00.000Z',
+        notAfter: '2036-01-01T00:00:00.000Z',
+      },
+      {
+        name: 'peer',
+        sha256: sha,
+        notBefore: '2020-01-01T00:00:00.000Z',
+        notAfter: '2036-01-01T00:00:00.000Z',
+      },
     ],
     files: { kind: 'intact' },
     conf: { kind: 'present', initialClusterState: 'existing' },

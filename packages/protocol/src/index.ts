@@ -1,5 +1,4 @@
 export { isBackupOverdue } from './backup-overdue.js';
-export { type Capability, capabilityLevels, currentAgentLevel, hasCapability } from './capabilities.js';
 export { type WaitCause, waitCauses } from './conditions/causes.js';
 export type { Condition, PlannedWork } from './conditions/condition.js';
 export {
@@ -142,7 +141,6 @@ export {
 } from './problems/problem.js';
 export {
   Fault,
-  ignoreUnknownMethod,
   LinkError,
   replaceCoordinatorOption,
   rpcFaultCodes,

@@ -11,7 +11,6 @@ import type { SimHost } from './sim-host.js';
 
 export const realMethods: ReadonlySet<keyof AgentMethods> = new Set([
   'agent.hello',
-  'agent.level',
   'disk.damage',
   'etcd.restart',
   'etcd.start',
@@ -105,6 +104,7 @@ const certificateMethods: Models = {
   'pki.request': async (_, { outside: { identity } }) => ({
     etcd: identity.etcd.request,
     peer: identity.peer.request,
+    client: identity.etcd.request,
   }),
   'pki.rehearse': async () => ({ kind: 'served' }),
   'pki.peerError': async () => ({ error: null }),
@@ -155,8 +155,12 @@ const checkMethods: Models = {
       ports: { client: port, peer: port },
     };
   },
-  'preflight.probe': async ({ targets }) => ({
-    results: targets.map((target) => ({ target, outcome: { kind: 'connected' }, ms: 1 })),
+  'preflight.probe': async ({ targets }, { outside: { address } }) => ({
+    results: targets.map((target) => ({
+      target,
+      outcome: { kind: 'reached', sourceAddress: address },
+      ms: 1,
+    })),
   }),
   'preflight.end': async () => ({}),
   'rehearsal.checkHost': async () => ({ problems: [], awaitsProbe: false, databaseBytes: null }),

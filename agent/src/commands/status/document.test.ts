@@ -104,7 +104,9 @@ test('a running member that has lost its peer address reports its own health', (
 });
 
 test('an expired certificate is named with the command that renews it', () => {
-  const certificates = [{ name: 'peer', sha256: '', notAfter: '2029-12-31T00:00:00.000Z' }];
+  const certificates = [
+    { name: 'peer', sha256: '', notBefore: '2020-01-01T00:00:00.000Z', notAfter: '2029-12-31T00:00:00.000Z' },
+  ];
   expect(statusTable(documentOf({ certificates }))).toMatch(
     /next: coordinator certs renew.*peer: EXPIRED at 2029-12-31/s,
   );

@@ -87,7 +87,7 @@ function certificateExpiry({ certificates, now }: StatusFacts): CertificateExpir
     .filter(({ name }) => certificateUse(name) !== 'previous')
     .map(({ name, notBefore, notAfter }) => {
       const validity = {
-        notBefore: notBefore === undefined ? undefined : new Date(notBefore),
+        notBefore: new Date(notBefore),
         notAfter: new Date(notAfter),
       };
       return { name, notAfter, status: classifyExpiry(validity, now) };

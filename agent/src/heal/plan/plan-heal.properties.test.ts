@@ -337,8 +337,6 @@ describe('the healing plan for any generated cluster state', () => {
     notPlanned.push('diskStalled', 'hostCloned', 'snapshotDirUnavailable', 'snapshotsLeftBehind');
     notPlanned.push('historyNotCompacted', 'databaseLocked', 'zeroedValue');
     notPlanned.push('backupDamaged', 'backupReplaced', 'stateFileDamaged');
-    // Only older agents report this cause.
-    notPlanned.push('coolDown');
     // These states have unlimited inodes. disk-rules.test.ts covers that cause.
     notPlanned.push('noInodes');
     // These states have no maintenance policy. maintenance-rules.test.ts has a case for each of its names.

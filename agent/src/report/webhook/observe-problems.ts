@@ -83,7 +83,7 @@ async function specAgeMs({ files, paths, clock }: AgentHost): Promise<number> {
 
 async function expiringCertificates(host: AgentHost): Promise<ProblemInputs['expiring']> {
   return (await certificateViews(host)).filter(({ notBefore, notAfter }) => {
-    const validity = { notBefore: new Date(notBefore!), notAfter: new Date(notAfter) };
+    const validity = { notBefore: new Date(notBefore), notAfter: new Date(notAfter) };
     return ['urgent', 'expired'].includes(classifyExpiry(validity, host.clock.now()));
   });
 }

@@ -77,7 +77,7 @@ export const refusalAdvice = {
   unusableCa: () => ({
     next: `configure a usable CA under pki in the topology, or restore the previous topology file, then: ${suggestedApplyCommand()}`,
   }),
-  agentsNameless: () => ({ next: `upgrade etcd-agent on every host, then: ${coordinator()} certs renew` }),
+  agentsNameless: () => ({ next: `${coordinator()} certs renew` }),
   otherEtcdRuns: ({ node }: AdviceContext) => ({ next: stopOtherEtcdAdvice(node) }),
   keepRunningCluster: () => ({ next: keepClusterAdvice() }),
   upgradeForAuth: ({ version }: { readonly version: string }) => ({

@@ -228,12 +228,9 @@ export function checkSystemdUnit(
 }
 
 /** Reports host environment variables that the agent overrides, and proxy settings that etcd will not use. */
-export function checkEnvironment({
-  nodeAddress,
-  facts: { environment: found },
-}: PreflightReport): PreflightFinding[] {
+export function checkEnvironment({ nodeAddress, facts }: PreflightReport): PreflightFinding[] {
   const check = 'environment';
-  const { proxies = [], overridden = [] } = found ?? {};
+  const { proxies, overridden } = facts.environment;
   if (overridden.length > 0) {
     const files = [...new Set(overridden.map(({ file }) => file))];
     const named = files.map((each) => {

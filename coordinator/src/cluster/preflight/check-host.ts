@@ -79,9 +79,8 @@ export function checkDisk({
   ];
 }
 
-export function checkMemory({ nodeAddress, facts: { memory: found } }: PreflightReport): PreflightFinding[] {
-  if (found === undefined) return [];
-  const { totalBytes, availableBytes, swapUsedBytes } = found;
+export function checkMemory({ nodeAddress, facts }: PreflightReport): PreflightFinding[] {
+  const { totalBytes, availableBytes, swapUsedBytes } = facts.memory;
   const state = `${formatBytes(availableBytes)} of ${formatBytes(totalBytes)} available`;
   if (availableBytes < memoryWarnBytes)
     return [

@@ -15,6 +15,7 @@ const incarnationId = '5f6d3a55-6b6b-4f4e-9c0f-3a6b0b6f2d11';
 
 const goodFacts = (address: string): PreflightFacts => ({
   now: '2026-01-01T00:00:00.000Z',
+  environment: { proxies: [], overridden: [] },
   etcd: { kind: 'found', path: '/usr/bin/etcd', version: '3.5.16' },
   service: {
     manager: 'systemd',
@@ -318,8 +319,6 @@ describe('preflight', () => {
     expect(memory(2 * gib, gib)).toMatchObject([
       { check: 'memory', result: 'warn', message: expect.stringContaining('1.00 GiB swapped out') },
     ]);
-    // Older agents omit this field.
-    expect(problemsWith({ facts: { memory: undefined } })).toEqual([]);
   });
 
   it('reports low free space in a readable unit', () => {

@@ -4,7 +4,7 @@ import { parseLogin } from '@etcd-agent/etcd';
 import { isCertificateFile, isIntactCaBundle, isIntactChain, isKeyPair, isPrivateKey } from '@etcd-agent/pki';
 import { signerIn } from '../../store/ca/signing-authority.js';
 import type { DamagedFile } from '../../store/state/damaged-file.js';
-import { oldFormatNextKeyFile } from '../../store/state/old-formats.js';
+import { oldFormatNextKeyFile } from '../../store/state/plan/old-formats.js';
 import type { StateFiles } from '../../store/state/state-encryption.js';
 
 /** Only issuing a certificate needs these keys, so an operator may keep them offline. */

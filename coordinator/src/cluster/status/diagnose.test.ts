@@ -158,7 +158,7 @@ describe('the cause hides its symptoms, and has the first step', () => {
       ['dataMissing n2'],
       /member replace n2/,
     ],
-    ['a wipe that the agent repairs', { n2: failed('rejoinDataGone/coolDown') }, ['dataMissing n2'], /^wait/],
+    ['a wipe that the agent repairs', { n2: failed('rejoinDataGone/turn') }, ['dataMissing n2'], /^wait/],
     [
       'a slow member whose requests time out',
       { n2: { ...failed('unhang'), report: { latency: latencyOf('disk') } } },
@@ -456,13 +456,10 @@ test('keeping one side of a dispute replaces every member that is not known to h
   );
 });
 
-test('if etcd denies the agent access, the suggested etcdctl commands match the etcd version', () => {
-  const steps = (user: string, passwordless: boolean) =>
-    stepsOf({ n0: { waits: [waitOf('accessDenied', { user, passwordless })] } });
-  expect(steps('etcd', true)).toContain(
-    'etcdctl user add etcd --no-password; etcdctl user grant-role etcd root',
-  );
-  expect(steps('our etcd', false)).toContain(`etcdctl user add 'our etcd':"$(openssl rand -hex 20)";`);
+test('if etcd denies the agent access, the step renews its certificate or recreates its user', () => {
+  const steps = (user: string) => stepsOf({ n0: { waits: [waitOf('accessDenied', { user })] } });
+  expect(steps('etcd')).toContain('certs renew');
+  expect(steps('etcd-agent-1a')).toContain('etcdctl user grant-role etcd-agent-1a root');
 });
 
 test('a crash is explained with the log command that the agent reports, or with journalctl', () => {

@@ -18,7 +18,7 @@ import { refusalAdvice } from '../../base/advice/refusals.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { Remedy } from '../../base/failure.js';
 import { Failure } from '../../base/failure.js';
-import { oldFormatNextKeyFile } from '../state/old-formats.js';
+import { oldFormatNextKeyFile } from '../state/plan/old-formats.js';
 import type { StateDir } from '../state/state-dir.js';
 import { parseJson } from '../state/state-dir.js';
 import type { Signer } from '../topology/schema/pki-settings.js';

@@ -87,8 +87,7 @@ function wholeSecond(ms: number): number {
 const dayMs = 24 * 3_600_000;
 
 export interface CertificateLifetime {
-  /** Start of the validity period. If it is unknown, the certificate is treated as long-lived. */
-  readonly notBefore?: Date | undefined;
+  readonly notBefore: Date;
   readonly notAfter: Date;
 }
 
@@ -114,9 +113,9 @@ export function expiryUrgentFromMs(lifetime: CertificateLifetime): number {
  */
 export function isDueForRenewal(lifetime: CertificateLifetime, now: Date): boolean {
   const leftMs = lifetime.notAfter.getTime() - now.getTime();
-  return leftMs < (lifetime.notBefore === undefined ? 90 * dayMs : lifetimeMsOf(lifetime) / 3);
+  return leftMs < lifetimeMsOf(lifetime) / 3;
 }
 
 function lifetimeMsOf({ notBefore, notAfter }: CertificateLifetime): number {
-  return notBefore === undefined ? Infinity : notAfter.getTime() - notBefore.getTime();
+  return notAfter.getTime() - notBefore.getTime();
 }

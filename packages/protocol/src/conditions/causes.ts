@@ -26,8 +26,6 @@ export const causeNeedsOperator = {
   forecast: true,
   oldEntryGone: false,
   turn: false,
-  // Only older agents delay a repair.
-  coolDown: false,
 
   // Conditions that can block any self-healing rule.
   otherDisk: true,

@@ -56,7 +56,7 @@ export const certificateMethods = defineMethods({
       etcd: pemSchema,
       peer: pemSchema,
       /** The CSR for the agent's own etcd client certificate. */
-      client: pemSchema.optional(),
+      client: pemSchema,
       /**
        * The current peer certificate and the host's addresses. The coordinator uses these to decide which of the
        * certificate's addresses to keep in the new certificate: those that are still assigned to the host.

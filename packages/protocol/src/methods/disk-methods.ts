@@ -18,15 +18,15 @@ const diskBudgetSchema = z.object({
       fits: z.int().min(0),
       keep: z.int(),
       missingBytes: bytes,
-      /** The space that the next snapshot lacks, and the margin that it must leave. Set if `fits` is 0, except by older agents. */
+      /** The space that the next snapshot lacks, and the margin that it must leave. Set if `fits` is 0. */
       next: z.object({ missingBytes: bytes, minFreeBytes: bytes }).optional(),
     })
     .nullable(),
   /** The quarantines that the agent never deletes. `operator` covers every one that no finished repair created. */
   kept: z.array(z.object({ path: z.string(), bytes, reason: z.enum(['latestRepair', 'operator']) })),
-  /** The databases that commands have sent or built. Agents below level 15 omit it. */
+  /** The databases that commands have sent or built. Omitted until the agent has a spec. */
   workingCopies: z.array(z.object({ path: z.string(), bytes, use: workingCopyUseSchema })).optional(),
-  /** The size of the member's files. Older agents omit this field. */
+  /** The size of the member's files, if it is known. */
   usage: z.object({ databaseBytes: bytes, walBytes: bytes, hasWalDisk: z.boolean() }).optional(),
 });
 export type DiskBudgetView = z.infer<typeof diskBudgetSchema>;

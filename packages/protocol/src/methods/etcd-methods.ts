@@ -80,8 +80,8 @@ export const etcdMethods = defineMethods({
        * `v2Keys` counts the v2 keys in the latest raft snapshot. `v2Requests` counts the v2 requests in the WAL after
        * that snapshot. A count is null if the data cannot be read.
        */
-      v2Keys: z.int().min(0).nullable().optional(),
-      v2Requests: z.int().min(0).nullable().optional(),
+      v2Keys: z.int().min(0).nullable(),
+      v2Requests: z.int().min(0).nullable(),
     }),
   },
   /** Reads the member list from this member's database. etcd 3.6 uses this list at startup. */

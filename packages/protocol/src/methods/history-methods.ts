@@ -115,7 +115,7 @@ const keyChangeSchema = z.strictObject({
   key: escaped,
   keys: count,
   /** The number of deleted keys that had a lease. */
-  leased: count.optional(),
+  leased: count,
   user: escaped.nullable(),
   value: escaped.optional(),
   /** Whether the key or the value was truncated. */

@@ -30,7 +30,7 @@ export interface Outage extends OutageBounds, Attribution {
 
 export interface AgentOutages {
   readonly node: string;
-  /** Absent if the agent is too old or the query failed. An empty list is evidence that it noticed nothing. */
+  /** Absent if the query failed. An empty list is evidence that it noticed nothing. */
   readonly outages?: readonly OutageReport[] | undefined;
 }
 

@@ -181,16 +181,13 @@ function afterPreviousDisk(context: ActionContext, steps: Actions): Actions {
   return [restorePreviousDisk(context), ...alternatives];
 }
 
-/** Older agents do not report the command. */
-const defaultOverride = 'echo >/run/etcd-agent/cleared && systemctl start --no-block etcd';
-
 function repairRollback(context: ActionContext): Actions {
   const { releasable, recovery, evidence } = context;
   const hosts = releasable ?? (recovery === undefined ? [] : context.hosts);
-  if (hosts.length === 0) return repair(context);
+  if (hosts.length === 0 || evidence.override === undefined) return repair(context);
   const startAnyway = conditional(
     'to start etcd anyway, and lose the writes that no running member has',
-    taskAction(hosts, `copy ${context.dataDir}, then run`, String(evidence.override ?? defaultOverride)),
+    taskAction(hosts, `copy ${context.dataDir}, then run`, String(evidence.override)),
   );
   const caution =
     releasable === undefined ? 'only on the hosts that coordinator status names' : 'on no other host';

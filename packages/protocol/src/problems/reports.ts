@@ -272,10 +272,6 @@ function allowMaintenance(context: ActionContext): Actions {
   ];
 }
 
-/**
- * Older agents have no client certificate of their own and use the node's etcd certificate, so the user named in that
- * certificate needs the root role.
- */
 function grantRootRole({ coordinator, evidence }: ActionContext): Actions {
   const user = shellQuote(String(evidence.user ?? 'etcd'));
   const env = `eval "$(${coordinator} env)"`;
@@ -287,12 +283,5 @@ function grantRootRole({ coordinator, evidence }: ActionContext): Actions {
         "asks for root's password",
       ),
     ];
-  const add = evidence.passwordless === false ? `${user}:"$(openssl rand -hex 20)"` : `${user} --no-password`;
-  return [
-    commandAction(`${coordinator} certs renew`, 'issues every agent a certificate that etcd accepts'),
-    conditional(
-      'with an older etcd-agent',
-      commandAction(`${env}; etcdctl user add ${add}; etcdctl user grant-role ${user} root`),
-    ),
-  ];
+  return [commandAction(`${coordinator} certs renew`, 'issues every agent a certificate that etcd accepts')];
 }

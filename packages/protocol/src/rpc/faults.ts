@@ -76,11 +76,3 @@ export class LinkError extends Error {
     super(message);
   }
 }
-
-/** Returns the result of an RPC call, or undefined if the agent is too old to support the method. */
-export function ignoreUnknownMethod<T>(call: Promise<T>): Promise<T | undefined> {
-  return call.catch((error: unknown) => {
-    if (error instanceof Fault && error.kind === 'unknownMethod') return undefined;
-    throw error;
-  });
-}

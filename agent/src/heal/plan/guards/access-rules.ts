@@ -17,14 +17,13 @@ import {
  * Reports that the agent's etcd user lacks the root role. This rule does not block the other healing rules, so the
  * agent can still start or restart a member whose data is intact.
  */
-export function accessDeniedRule({ access, localNode }: ObservedState): HealOutcome {
+export function accessDeniedRule({ access }: ObservedState): HealOutcome {
   if (access.kind === 'allowed') return noAction;
   return reportOutcome(
     'accessDenied',
     `${refusal(access)}; members cannot be repaired, added, promoted or removed until that user has the root role`,
-    // The coordinator uses these values to suggest a fix. Support for passwordless users is inferred from support for
-    // learners, because etcd 3.4 introduced both.
-    { user: access.user, passwordless: localNode.learners },
+    // The suggested fix depends on the user.
+    { user: access.user },
   );
 }
 

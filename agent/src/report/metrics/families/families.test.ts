@@ -54,7 +54,7 @@ function facts(change: Partial<MetricInputs> = {}): MetricInputs {
       isDefragmenting: false,
     },
     agent: { version: '1', startedAt: now, rssBytes: 1, cpuMicros: 1 },
-    monitor: { notAfter: ago(-10_000) },
+    monitor: { notBefore: ago(80_000), notAfter: ago(-10_000) },
     snapshot: { ageMs: null, isFailing: false },
     specChangedMs: ago(3).getTime(),
     ...change,
@@ -148,7 +148,12 @@ test('only known reasons for blocked healing become metric labels, and only some
 });
 
 test('the first of several CA certificates to expire is reported, and degrades the cluster', () => {
-  const ca = (name: string, hours: number) => ({ name, sha256: '', notAfter: ago(-hours).toISOString() });
+  const ca = (name: string, hours: number) => ({
+    name,
+    sha256: '',
+    notBefore: ago(80_000).toISOString(),
+    notAfter: ago(-hours).toISOString(),
+  });
   const certificates = [ca('etcd CA', 9_000), ca('etcd CA in use', 24), ca('former etcd CA', 5_000)];
   expect(metrics({ certificates })).toMatchObject({
     'certificate_expiry_timestamp_seconds etcd_ca': ago(-24).getTime() / 1_000,

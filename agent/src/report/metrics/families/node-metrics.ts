@@ -72,7 +72,7 @@ export function certificateLifetimes({
   for (const { name, notBefore, notAfter } of certificates) {
     const label = certificateLabels[currentCertificateName(name)];
     const validity = {
-      notBefore: notBefore === undefined ? undefined : new Date(notBefore),
+      notBefore: new Date(notBefore),
       notAfter: new Date(notAfter),
     };
     if (label !== undefined && validity.notAfter <= (found.get(label) ?? validity).notAfter)

@@ -145,7 +145,7 @@ function changeTable(changes: readonly ListedKeyChange[], hasValues: boolean): s
   return renderTable(head, rows);
 }
 
-function keysText({ operation, key, keys, leased = 0, cascade, objects }: ListedKeyChange): string {
+function keysText({ operation, key, keys, leased, cascade, objects }: ListedKeyChange): string {
   const count = `${keys} object${keys === 1 ? '' : 's'}`;
   if (objects !== undefined)
     return `${formatRoots(objects.names, objects.roots)} (${count}${objects.isTerminating ? ', terminating' : ''})`;

@@ -122,7 +122,7 @@ export function findDifferentBuilds({ agents, facts, isWhole }: ClusterSummary):
         : `etcd-agent is ${versions}, but this coordinator is ${own}`,
       consequence: isCurrent
         ? 'An older agent lacks the later fixes and features'
-        : "An older coordinator may reject a newer agent's responses",
+        : 'An older coordinator cannot show or use all that the agents report',
       actions: [
         isCurrent
           ? taskAction(

@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import { certificateExpiryLine, certificateRows } from './certificates.js';
 
-const certificate = (node: string, name: string, notAfter: string) => ({ node, name, notAfter });
+const notBefore = '2026-01-01T00:00:00.000Z';
+const certificate = (node: string, name: string, notAfter: string) => ({ node, name, notBefore, notAfter });
 
 it('names the certificate that expires first', () => {
   const certificates = [
@@ -27,7 +28,7 @@ it.each([
   [{ node: 'etcd0', name: 'former etcd CA' }, 'certs rotate-ca'],
   [{ node: 'etcd0', name: 'former etcd CA in use' }, 'restart --pending'],
 ] as const)('for the certificate %j, the suggested renewal command is "%s"', (row, renewedBy) => {
-  expect(certificateRows([{ ...row, notAfter: '2036-12-21T08:00:00.000Z' }], new Date())).toMatchObject([
-    { renewedBy },
-  ]);
+  expect(
+    certificateRows([{ ...row, notBefore, notAfter: '2036-12-21T08:00:00.000Z' }], new Date()),
+  ).toMatchObject([{ renewedBy }]);
 });

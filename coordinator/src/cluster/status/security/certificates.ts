@@ -52,7 +52,7 @@ export function certificateRows(certificates: readonly CertificateRow[], now: Da
   const own = certificates.filter(({ isOwn }) => isOwn === true).map(({ name }) => name);
   const rows = certificates.map((row): CertificateView => {
     const notAfter = new Date(row.notAfter);
-    const notBefore = row.notBefore === undefined ? undefined : new Date(row.notBefore);
+    const notBefore = new Date(row.notBefore);
     const isAutomatic = renewedBy(row, own) === commands.current && row.name in authorities;
     const wasDue = isDueForRenewal({ notBefore, notAfter }, new Date(now.getTime() - renewalGraceMs));
     return {

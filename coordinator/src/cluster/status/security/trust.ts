@@ -93,7 +93,7 @@ function isSuperseded(
   if (own === undefined || current.some((row) => isAmong(known, row) || isExpired(row, at))) return false;
   return (
     reported.some((row) => row.name === ca.previous && isAmong(known, row)) ||
-    current.some(({ notBefore = '' }) => Date.parse(notBefore) > Date.parse(own.notBefore ?? '')) ||
+    current.some(({ notBefore }) => Date.parse(notBefore) > Date.parse(own.notBefore)) ||
     (ca === caNames.etcd && current.length > 0 && isQuorumMaskedByTlsErrors(members))
   );
 }

@@ -12,7 +12,7 @@ import { probeCluster } from '../../../cluster/members/probe-members.js';
 import { lostClusterRecordFile, readLostClusterRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
-import { revokeLedgerEntries, updateLedger } from '../../../store/ca/ledger/ledger.js';
+import { revokeLedgerEntries } from '../../../store/ca/ledger/ledger.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import { readStateFiles, writeStateFiles } from '../../../store/state/state-files.js';
@@ -145,7 +145,6 @@ export async function forgetHosts(
   await draft.writeJson(lost, lostClusterRecordFile);
   if (topology !== undefined) await draft.write(topology, 'cluster.yaml');
   await revokeLedgerEntries(draft, ({ node }) => node !== null);
-  await updateLedger(draft, () => ({ delivered: {} }));
   await draft.commit();
 }
 

@@ -108,16 +108,9 @@ export async function issueCertificatesForNodes(
           issueMemberCertificate(etcdCa, pkiSettings, { node, purpose: 'etcd', request: etcd }, now),
         kept.peer ??
           issueMemberCertificate(peerCa, pkiSettings, { node, purpose: 'peer', request: peer }, now),
-        client === undefined
-          ? undefined
-          : issueOperatorCertificate(
-              etcdCa,
-              pkiSettings,
-              { name: `${node.name}-agent`, request: client },
-              now,
-            ),
+        issueOperatorCertificate(etcdCa, pkiSettings, { name: `${node.name}-agent`, request: client }, now),
       ]);
-      await assertNotRevoked(state, 'etcd', forEtcd! + (forAgent ?? ''), node.name);
+      await assertNotRevoked(state, 'etcd', forEtcd! + forAgent!, node.name);
       await assertNotRevoked(state, 'peer', forPeer!, node.name);
       pending.delete(nodeAddress.name);
       if (pending.size > 0)
@@ -126,8 +119,11 @@ export async function issueCertificatesForNodes(
         nodeAddress,
         keepsServer: kept.etcd !== undefined,
         certificates: {
-          ...{ etcdCa: etcdCa.trusted, etcd: forEtcd!, peerCa: peerCa.trusted, peer: forPeer! },
-          ...(forAgent === undefined ? {} : { client: forAgent }),
+          etcdCa: etcdCa.trusted,
+          etcd: forEtcd!,
+          peerCa: peerCa.trusted,
+          peer: forPeer!,
+          client: forAgent!,
         },
       };
     } catch (error) {
@@ -149,7 +145,7 @@ async function hasRevokedKey(
   const entries = certificates.filter(
     ({ node, list, serial }) => node === name && revoked[list].includes(serial),
   );
-  for (const request of [etcd, peer, client].filter((pem) => pem !== undefined)) {
+  for (const request of [etcd, peer, client]) {
     const { publicKeySha256 } = await localSigner.readRequest(request);
     if (entries.some((entry) => entry.publicKeySha256 === publicKeySha256)) return true;
   }

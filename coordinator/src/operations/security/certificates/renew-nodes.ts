@@ -28,7 +28,7 @@ export function nodeCertificateFacts(
   const validityOf = (name: string) => {
     const found = certificates.find((each) => each.name === name);
     if (found === undefined) return undefined;
-    const notBefore = found.notBefore === undefined ? undefined : new Date(found.notBefore);
+    const notBefore = new Date(found.notBefore);
     const { sha256, follower } = found;
     const validity = { notBefore, notAfter: new Date(found.notAfter), sha256, follower };
     if (sha256 !== entry?.etcd?.sha256 && sha256 !== entry?.peer?.sha256) return validity;

@@ -141,7 +141,7 @@ it.each([
   const change = new RenewCertificatesChange(context, { nodes: [], due });
   const observed = {
     ...(await change.observe(scope)),
-    ...(expires && { operator: { notAfter: new Date(0) } }),
+    ...(expires && { operator: { notBefore: new Date(0), notAfter: new Date(1) } }),
   };
   const plan = { ...change.plan(observed), operator: true, members: [] };
   await change.rehearse(plan, observed);

@@ -5,7 +5,7 @@ import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js';
-import { requireLogReplaySupport } from '../../../cluster/agents/plan/require-agents.js';
+import { requireLogReplaySupport } from '../../../cluster/agents/plan/require-log-replay.js';
 import { evaluatePreflight } from '../../../cluster/preflight/evaluate.js';
 import type { PreflightFinding } from '../../../cluster/preflight/findings.js';
 import { runPreflight } from '../../../cluster/preflight/run.js';

@@ -186,7 +186,7 @@ export class BootstrapExecution {
     const { cluster, links, situation } = this.options;
     const unpinned =
       what === 'new' ? newClusterRecord(cluster, this.etcdVersion, situation.lost) : this.record!;
-    const base = await withKeyPins(cluster, unpinned, links.all);
+    const base = withKeyPins(cluster, unpinned, links.all);
     const generation =
       Math.max(this.record?.generation ?? 0, ...links.all.map(({ hello }) => hello.generation)) + 1;
     this.record = { ...base, generation, ...links.digests(base) };

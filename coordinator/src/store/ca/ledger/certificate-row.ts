@@ -4,8 +4,7 @@ import { readCertificate } from '@etcd-agent/pki';
 export interface CertificateRow {
   readonly node: string;
   readonly name: string;
-  /** The start of the validity period. Older agents do not report it. */
-  readonly notBefore?: string | undefined;
+  readonly notBefore: string;
   readonly notAfter: string;
   /** Set for a user-provided CA, which the user is responsible for renewing. */
   readonly isOwn?: true;

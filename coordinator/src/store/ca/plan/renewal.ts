@@ -109,7 +109,7 @@ export function planRenewal(
       node.inUse.some((lifetime) => expiryOf(lifetime) <= now.getTime()),
   );
   const isShort = ({ life, signsForMs }: AuthorityState) =>
-    expiryOf(life) - now.getTime() < Math.min(signsForMs, (expiryOf(life) - life.notBefore!.getTime()) / 2);
+    expiryOf(life) - now.getTime() < Math.min(signsForMs, (expiryOf(life) - life.notBefore.getTime()) / 2);
   const signs: Readonly<Record<AuthorityName, boolean>> = {
     etcd: own.operator || members.length > 0,
     peer: members.length > 0,
@@ -148,14 +148,9 @@ export function nodesWithNewerCa({
     .map(({ node }) => node);
 }
 
-/**
- * Returns true if `one` was issued after `other`. Falls back to comparing expiry dates, because older agents do not
- * report `notBefore`.
- */
+/** Returns true if `one` was issued after `other`. */
 function isNewer(one: CertificateLifetime, other: CertificateLifetime): boolean {
-  return one.notBefore === undefined || other.notBefore === undefined
-    ? expiryOf(one) > expiryOf(other)
-    : one.notBefore > other.notBefore;
+  return one.notBefore > other.notBefore;
 }
 
 function expiryOf({ notAfter }: CertificateLifetime): number {

@@ -13,7 +13,7 @@
  * neither applications nor Prometheus depend on the rotated CAs, it is trusting → issuing → dropping → finishing. A
  * rotation can be aborted in the issuing, restarting or overlapping stage, unless a key is compromised.
  */
-import { oldFormatRotationStage } from '../../state/old-formats.js';
+import { oldFormatRotationStage } from '../../state/plan/old-formats.js';
 import type { RotationRecord } from '../../state/records.js';
 import type { AuthorityName } from './renewal.js';
 

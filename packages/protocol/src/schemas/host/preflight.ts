@@ -45,18 +45,16 @@ export const preflightFactsSchema = z.strictObject({
       detail: z.string(),
     }),
   }),
-  /** Environment variables that are set on this host but will not affect etcd. Older agents omit this field. */
-  environment: z
-    .strictObject({
-      /**
-       * Names of the proxy variables set on this host. They have no effect, because etcd and the agent always connect
-       * directly.
-       */
-      proxies: z.array(z.string()).max(64),
-      /** Settings in the operator's drop-ins that are overridden by etcd.conf or the agent's drop-in. */
-      overridden: z.array(z.strictObject({ name: z.string(), file: z.string() })).max(256),
-    })
-    .optional(),
+  /** Environment variables that are set on this host but will not affect etcd. */
+  environment: z.strictObject({
+    /**
+     * Names of the proxy variables set on this host. They have no effect, because etcd and the agent always connect
+     * directly.
+     */
+    proxies: z.array(z.string()).max(64),
+    /** Settings in the operator's drop-ins that are overridden by etcd.conf or the agent's drop-in. */
+    overridden: z.array(z.strictObject({ name: z.string(), file: z.string() })).max(256),
+  }),
   addresses: z.array(z.string()).max(256),
   dataDir: dataDirSchema,
   disk: z.discriminatedUnion('kind', [
@@ -73,10 +71,8 @@ export const preflightFactsSchema = z.strictObject({
       next: z.string().optional(),
     }),
   ]),
-  /** The host's memory and swap usage. Older agents omit this field. */
-  memory: z
-    .strictObject({ totalBytes: z.number(), availableBytes: z.number(), swapUsedBytes: z.number() })
-    .optional(),
+  /** The host's memory and swap usage. */
+  memory: z.strictObject({ totalBytes: z.number(), availableBytes: z.number(), swapUsedBytes: z.number() }),
   account: z.discriminatedUnion('kind', [
     z.strictObject({
       kind: z.literal('present'),
@@ -142,8 +138,6 @@ export type ProbeTarget = z.infer<typeof probeTargetSchema>;
 const probeOutcomeSchema = z.discriminatedUnion('kind', [
   /** `sourceAddress` is our address as the temporary listener saw it, or our local address if etcd has the port. */
   z.strictObject({ kind: z.literal('reached'), sourceAddress: z.string() }),
-  /** Agents below level 4 report this instead of `reached` if etcd has the port. */
-  z.strictObject({ kind: z.literal('connected') }),
   z.strictObject({ kind: z.literal('failed'), why: z.string() }),
 ]);
 export const probeResultSchema = z.strictObject({

@@ -60,7 +60,7 @@ export const healingPolicySchema = z.strictObject({
     .int()
     .min(0)
     .default(16 * 1024 ** 3),
-  /** The latency above which a member is slow. This key and the next have no default, because older agents reject them. */
+  /** The latency above which a member is slow. This key and the next have no default, so that stored specs do not change. */
   slowMs: ms(10, 60_000).optional(),
   /** If false, a slow leader keeps its leadership. */
   moveSlowLeader: z.boolean().optional(),

@@ -86,8 +86,7 @@ const certificateViewSchema = z.strictObject({
   sha256: sha256Schema,
   /** SHA-256 of the next CA certificate in the chain, if any. */
   follower: sha256Schema.optional(),
-  /** The start of the certificate's validity period. Older agents omit this field. */
-  notBefore: instantSchema.optional(),
+  notBefore: instantSchema,
   notAfter: instantSchema,
 });
 

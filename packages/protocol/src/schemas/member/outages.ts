@@ -70,7 +70,7 @@ export const outageReportSchema = outageBoundsSchema.extend({
   voters: z.int().min(1),
   term: z.number().exactOptional(),
   leader: z.string().max(100).exactOptional(),
-  /** Oldest first, and only with the basis `own`. Older agents omit this field, and older coordinators ignore it. */
+  /** Oldest first, and only with the basis `own`. */
   delays: z.array(startDelaySchema).max(startDelaysMax).catch([]).exactOptional(),
 });
 export type OutageReport = z.infer<typeof outageReportSchema>;

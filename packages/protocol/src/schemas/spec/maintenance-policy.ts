@@ -25,7 +25,7 @@ export const maintenancePolicySchema = z.strictObject({
   window: windowSchema.optional(),
   /**
    * The number of revisions that an emergency compaction keeps. If omitted, the agents never compact. `auto` keeps 1000
-   * unless they fill the quota, and requires agent level 8.
+   * unless they fill the quota.
    */
   emergencyRetention: z.union([z.int().min(1).max(1e9), z.literal('auto')]).optional(),
 });

@@ -20,7 +20,6 @@ const etcdUrl = z
     (url) => portSchema.safeParse(Number(url.slice(url.lastIndexOf(':') + 1))).success,
     'must have a port between 1 and 65535',
   );
-/** http URLs require agent level 5. */
 const urls = z.array(etcdUrl).min(1).max(16);
 const isHttps = (url: string) => url.startsWith('https:');
 
@@ -51,7 +50,7 @@ export const etcdTuningSchema = z.strictObject({
     .optional(),
   snapshotCount: z.int().min(1).optional(),
   maxRequestBytes: z.int().min(1).optional(),
-  /** Omitted if the certificate identifies the client. Requires agent level 5. */
+  /** Omitted if the certificate identifies the client. */
   clientCertificates: z.enum(['require', 'ignore']).optional(),
   options: etcdOptionsSchema.optional(),
 });
@@ -67,7 +66,7 @@ export const etcdSettingsSchema = z.strictObject({
     .string()
     .regex(/^\d{1,4}\.\d{1,4}\.\d{1,4}([-+][A-Za-z0-9.+~-]{1,40})?$/, 'must be a version such as 3.4.23'),
   dataDir: pathSchema,
-  /** The directory in which the agent creates this member's WAL directory. Requires agent level 4. */
+  /** The directory in which the agent creates this member's WAL directory. */
   walDir: pathSchema.optional(),
   listenPeerURLs: urls,
   /** Agents and the coordinator never connect over http, so every member has an https listener. */
@@ -128,11 +127,11 @@ export const memberSpecSchema = z.strictObject({
   healing: healingPolicySchema.prefault({}),
   /** The snapshot schedule. If omitted, scheduled snapshots are disabled. */
   snapshots: snapshotPolicySchema.optional(),
-  /** Where scheduled snapshots are uploaded. If omitted, the agent deletes its S3 credentials. Requires agent level 6. */
+  /** Where scheduled snapshots are uploaded. If omitted, the agent deletes its S3 credentials. */
   s3: s3SettingsSchema.optional(),
-  /** Automatic compaction and defragmentation. If omitted, both are disabled. Requires agent level 6. */
+  /** Automatic compaction and defragmentation. If omitted, both are disabled. */
   maintenance: maintenancePolicySchema.optional(),
-  /** If omitted, the agent sends no messages and deletes the webhook's URL. Requires agent level 7. */
+  /** If omitted, the agent sends no messages and deletes the webhook's URL. */
   webhook: webhookSettingsSchema.optional(),
   /** Nodes that an operator deliberately removed. They never rejoin automatically. */
   unwanted: z.array(nameSchema).max(9).default([]),

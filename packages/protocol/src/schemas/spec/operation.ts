@@ -83,10 +83,7 @@ export const operationViewSchema = z.strictObject({
       path: z.string(),
       clusterId: hexIdSchema.nullable(),
       memberId: hexIdSchema.nullable(),
-      /**
-       * The last raft position in the quarantined WAL. Omitted if the WAL is unreadable or the agent does not support
-       * snapshots of quarantined data.
-       */
+      /** The last raft position in the quarantined WAL. Omitted if the WAL is unreadable. */
       log: raftPositionSchema.optional(),
     })
     .nullable(),

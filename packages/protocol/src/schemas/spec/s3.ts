@@ -1,4 +1,4 @@
-/** Schemas for uploading scheduled snapshots to S3-compatible storage. All of them require agent level 6. */
+/** Schemas for uploading scheduled snapshots to S3-compatible storage. */
 import * as z from 'zod';
 import { instantSchema, pathSchema, sha256Schema, uint64Schema } from '../scalars.js';
 
@@ -27,7 +27,7 @@ const secret = z.string().min(1).max(8_192);
 /** Everything that an agent needs for an upload. It contains secrets, so it must never be logged or returned. */
 export const uploadConfigSchema = z.strictObject({
   settings: s3SettingsSchema,
-  /** From agent level 11, the keys are omitted if each host runs its own credential program. */
+  /** The keys are omitted if each host runs its own credential program. */
   credentials: z.strictObject({
     accessKeyId: secret.optional(),
     secretAccessKey: secret.optional(),

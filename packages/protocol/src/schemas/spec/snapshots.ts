@@ -29,7 +29,7 @@ export const snapshotPolicySchema = z.strictObject({
     .int()
     .min(0)
     .default(1024 ** 3),
-  /** Archives the raft log for point-in-time recovery. Requires agent level 10. */
+  /** Archives the raft log for point-in-time recovery. */
   continuous: z.literal(true).optional(),
 });
 export type SnapshotPolicy = z.infer<typeof snapshotPolicySchema>;

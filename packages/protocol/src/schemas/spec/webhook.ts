@@ -1,4 +1,4 @@
-/** Schemas for the webhook that agents notify. They require at least agent level 7. */
+/** Schemas for the webhook that agents notify. */
 import * as z from 'zod';
 import { instantSchema, pathSchema, sha256Schema } from '../scalars.js';
 

@@ -3,7 +3,7 @@
 import { envVariableOf, flagNameOf, parseEtcdVersion, tuningKeyOf } from '@etcd-agent/etcd';
 import type { RehearsedSettings, TakeoverCheck } from '@etcd-agent/protocol';
 import { type Warning, warning } from '../../../../base/advice/warning.js';
-import { requireLogReplaySupport } from '../../../../cluster/agents/plan/require-agents.js';
+import { requireLogReplaySupport } from '../../../../cluster/agents/plan/require-log-replay.js';
 import { guardPatroniConflicts, type PatroniConflict } from '../../../../cluster/patroni/plan/conflicts.js';
 import { etcdSettingsOf } from '../../../../cluster/specs/plan/tuning.js';
 import { isWildcard } from '../../../../store/topology/addresses.js';

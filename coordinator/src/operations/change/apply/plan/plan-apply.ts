@@ -6,7 +6,7 @@ import { suggestedApplyCommand } from '../../../../base/advice/apply-commands.js
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { shellQuote } from '../../../../base/advice/shell-quote.js';
 import { Failure } from '../../../../base/failure.js';
-import { requireLogReplaySupport } from '../../../../cluster/agents/plan/require-agents.js';
+import { requireLogReplaySupport } from '../../../../cluster/agents/plan/require-log-replay.js';
 import { hasNoSpaceAlarm } from '../../../../cluster/members/plan/member-states.js';
 import { describeRevocationRestart } from '../../../../cluster/specs/plan/pending-restart.js';
 import { isSameEtcdTuning, nodeEtcdTuning } from '../../../../cluster/specs/plan/tuning.js';

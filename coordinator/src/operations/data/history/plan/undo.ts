@@ -20,7 +20,7 @@ export function planKeyUndo(
 ): KeyUndoPlan {
   if (operation !== 'delete') return { kind: 'none', reason: 'notDeleted' };
   if (leased === keys) return { kind: 'none', reason: 'leased' };
-  const restore = { kind: 'restore', keys: keys - (leased ?? 0), from: undefined } as const;
+  const restore = { kind: 'restore', keys: keys - leased, from: undefined } as const;
   const isCurrent = compacted !== null;
   if (isCurrent && compacted < revision) return restore;
   const base = ranges

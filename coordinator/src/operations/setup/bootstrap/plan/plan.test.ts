@@ -370,6 +370,7 @@ describe('the bootstrap plan', () => {
         certificates: ['etcd', 'peer'].map((name) => ({
           name,
           sha256: 'a'.repeat(64),
+          notBefore: '2020-01-01T00:00:00.000Z',
           notAfter: name === 'peer' ? '2026-01-01T23:59:59.000Z' : '2036-01-01T00:00:00.000Z',
         })),
       },

@@ -2,7 +2,7 @@
  * Reads the parts of a state directory that only earlier formats wrote; see docs/dev/formats.md. Nothing is converted on
  * disk, because that would change `stateDigest`, and directories that share a state would diverge.
  */
-import type { RotationRecord } from './records.js';
+import type { RotationRecord } from '../records.js';
 
 /** Format 2 recorded progress flags instead of `stage`. */
 export function oldFormatRotationStage({
