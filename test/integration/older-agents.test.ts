@@ -1,12 +1,10 @@
-/** Real agents of earlier releases, with the current coordinator and alongside current agents. */
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+/** Real programs of earlier releases, with the current coordinator and alongside current agents. */
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { runSuggestedCommand } from '../support/advice.js';
 import {
   expectBootstrapped,
   expectExit,
-  freePorts,
   programPaths,
   runProgram,
   type TestCluster,
@@ -15,7 +13,12 @@ import {
   waitFor,
 } from '../support/index.js';
 import { startProgram } from '../support/programs.js';
-import { type ReleasedPrograms, releasedPrograms } from '../support/releases.js';
+import {
+  oldestRelease,
+  previousRelease,
+  type ReleasedPrograms,
+  releasedPrograms,
+} from '../support/releases.js';
 import { needs } from '../tools/needs.js';
 import {
   continuousBackupYaml,
@@ -24,228 +27,181 @@ import {
   waitForRecoveryWindows,
 } from '../worlds/history/archived-cluster.js';
 
+const confirmed = ['--yes', '--confirm', 'test'];
+const healing = '{ watch: 1s, hold: 1s }';
+
 let cluster: TestCluster;
 let release: ReleasedPrograms;
 
-/** etcd0 and etcd1 run the agent of `commit`; etcd2 runs the current one. */
-function withAgentsOf(commit: string, tests: () => void): void {
-  describe.runIf(needs(`release ${commit}`))(
-    `a cluster in which two of three agents run the older release ${commit}`,
-    () => {
-      beforeAll(async () => {
-        release = await releasedPrograms(commit);
-        cluster = await testCluster({ version: '3.5.30', healing: '{ watch: 1s, hold: 1s }' });
-        for (const node of cluster.nodes.slice(0, 2)) node.agentProgram = release.agent;
-        await cluster.prepare();
-        await expectBootstrapped(cluster, await cluster.bootstrap());
-        expectExit(await cluster.etcdctl(['put', 'key', 'value']), 0);
-        return () => cluster.close();
-      });
-      tests();
-    },
-  );
-}
-
-withAgentsOf('4f304201', () => {
-  const confirmed = ['--yes', '--confirm', 'test'];
-  const restore = (...args: string[]) => cluster.must(['restore', ...args], { timeoutMs: 240_000 });
-  const value = async () => (await valuesWithPrefix(cluster, 'key')).join();
-
-  test.each([
-    ['undone', ['undo', ...confirmed], 'later'],
-    ['resumed', ['--resume'], 'saved'],
-  ])("a restore that the older release's coordinator began can be %s", async (verb, args, expected) => {
-    const file = join(cluster.dir, `${verb}.db`);
-    await putKey(cluster, 'key', 'saved');
-    await cluster.must(['snapshot', 'save', file]);
-    await putKey(cluster, 'key', 'later');
-    const running = startProgram(release.coordinator, [
-      '--state',
-      cluster.stateDir,
-      'restore',
-      file,
-      ...confirmed,
-    ]);
-    running.onLine((line) => {
-      if (line.startsWith('Stop etcd')) running.kill('SIGKILL');
+describe.runIf(needs(`release ${previousRelease}`))(
+  'a cluster in which two of three agents run 0.6.0',
+  () => {
+    beforeAll(async () => {
+      release = await releasedPrograms(previousRelease);
+      cluster = await testCluster({ version: '3.5.30', healing });
+      for (const node of cluster.nodes.slice(0, 2)) node.agentProgram = release.agent;
+      await cluster.prepare();
+      await expectBootstrapped(cluster, await cluster.bootstrap());
+      await putKey(cluster, 'key', 'value');
+      return () => cluster.close();
     });
-    expect((await running.ended).signal).toBe('SIGKILL');
-    await restore(...args);
-    expect(await value()).toBe(expected);
-  });
+    const restore = (...args: string[]) => cluster.must(['restore', ...args], { timeoutMs: 240_000 });
 
-  test('a replay on an older or a current agent is restored on all of them', async () => {
-    expectExit(await apply((text) => text + continuousBackupYaml), 0);
-    for (const node of ['etcd0', 'etcd2']) {
-      await waitForRecoveryWindows(cluster);
-      const revision = await putKey(cluster, 'key', node);
-      const windows = await waitForRecoveryWindows(cluster, await putKey(cluster, 'key', 'later'));
-      const { snapshot } = windows.find(({ where, current }) => where === node && current)!;
-      await restore(snapshot, '--until', String(revision), ...confirmed);
-      expect(await value()).toBe(node);
-    }
-  });
-
-  test(
-    "the older release's coordinator can still read the state directory and query the current agent",
-    expectOlderCoordinatorReads,
-  );
-});
-
-withAgentsOf('9e698696', () => {
-  test('a drain waits for the older agents, and names the upgrade', async () => {
-    const { code, stderr } = await cluster.node('etcd2').agentCommand(['drain', '--wait', '15s']);
-    expect(stderr).toContain('is too old to respect a drain; nothing is reserved');
-    expect(stderr).toContain('next: coordinator install --package FILE etcd');
-    expect(code).toBe(6);
-  });
-});
-
-for (const commit of ['9e698696', 'dca79950', '1c4d302b', '289817c6', '49b20a35'])
-  withAgentsOf(commit, () => {
-    test('a settings change restarts the members of older and current agents', async () => {
+    test('a settings change restarts every member', async () => {
       const pids = cluster.etcdPids();
-      expectExit(await apply(withSetting), 0);
-      for (const node of cluster.nodes) expect(node.confValue('ETCD_SNAPSHOT_COUNT')).toBe('5000');
-      expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
+      expectExit(await apply((text) => text.replace('etcd: {', 'etcd: { snapshotCount: 5000,')), 0);
+      for (const node of cluster.nodes) {
+        expect(node.confValue('ETCD_SNAPSHOT_COUNT')).toBe('5000');
+        expect(node.etcdPid()).not.toBe(pids[node.name]);
+      }
     });
 
     test.each(['etcd1', 'etcd2'])('the wiped member %s is repaired', expectWipedMemberRepaired);
 
-    test(
-      "the older release's coordinator can still read the state directory and query the current agent",
-      expectOlderCoordinatorReads,
-    );
-  });
-
-withAgentsOf('15b0a96f', () => {
-  const large = 'x'.repeat(1024 ** 2);
-  const put = async (key: string) =>
-    runProgram(cluster.binaries.etcdctl, ['put', key, '--command-timeout=30s'], {
-      env: await cluster.etcdctlVariables(),
-      stdin: large,
+    test.each(['etcd0', 'etcd2'])('%s can be drained', async (name) => {
+      expectExit(await cluster.node(name).agentCommand(['drain', '--wait', '60s']), 0);
+      expect((await status()).drain).toMatchObject({ node: name });
+      expectExit(await cluster.node(name).agentCommand(['drain', '--end']), 0);
     });
 
-  test('with older agents, the setting emergencyRetention: auto is refused before anything changes', async () => {
-    const before = [cluster.record(), storedTopology()];
-    const outcome = await apply((text) => `${text}maintenance: { emergencyRetention: auto }\n`);
-    expectExit(outcome, 6, 'requires a newer etcd-agent on etcd0, etcd1');
-    expect([cluster.record(), storedTopology()]).toEqual(before);
-  });
+    test('certificates are renewed, and the CAs are rotated', async () => {
+      await cluster.must(['certs', 'renew']);
+      await cluster.must(['certs', 'rotate-ca', '--yes'], { timeoutMs: 300_000 });
+      await cluster.must(['certs', 'rotate-ca', '--finish', '--yes'], { timeoutMs: 300_000 });
+      for (const node of cluster.nodes) expectExit(await cluster.etcdctl(['get', 'key'], [node]), 0);
+    });
 
-  test('defrag works offline on the current agent, and online with a warning on the older ones', async () => {
-    for (let key = 0; key < 17; key++) expectExit(await put(`/live/${key}`), 0);
-    const { stdout, stderr } = await cluster.must(['-o', 'json', 'defrag', '--force']);
-    const methods = JSON.parse(stdout).members.map(
-      ({ node, method }: Record<string, string>) => `${node} ${method}`,
-    );
-    expect(methods.sort()).toEqual(['etcd0 online', 'etcd1 online', 'etcd2 offline']);
-    expect(stdout + stderr).toContain('its agent is too old');
-  });
+    test.each([
+      ['undone', ['undo', ...confirmed], 'later'],
+      ['resumed', ['--resume'], 'saved'],
+    ])('a restore that the coordinator of 0.6.0 began can be %s', async (verb, args, expected) => {
+      const file = join(cluster.dir, `${verb}.db`);
+      await putKey(cluster, 'key', 'saved');
+      await cluster.must(['snapshot', 'save', file]);
+      await putKey(cluster, 'key', 'later');
+      const running = startProgram(release.coordinator, [
+        '--state',
+        cluster.stateDir,
+        'restore',
+        file,
+        ...confirmed,
+      ]);
+      running.onLine((line) => {
+        if (line.startsWith('Stop etcd')) running.kill('SIGKILL');
+      });
+      expect((await running.ended).signal).toBe('SIGKILL');
+      await restore(...args);
+      expect(await value()).toBe(expected);
+    });
 
-  test('older and current agents clear a NOSPACE alarm together', async () => {
-    const withQuota = (text: string) => text.replace('etcd: {', 'etcd: { quotaBackendBytes: 48MiB,');
-    expectExit(await apply((text) => `${withQuota(text)}maintenance: { emergencyRetention: 1 }\n`), 0);
-    await cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);
-    const isFull = async () => (await put('/live/0')).stderr.includes('space exceeded');
-    await waitFor('NOSPACE', isFull, 120_000);
-    await cluster.must(['heal', 'resume']);
-    await waitFor('a write', async () => (await put('/live/0')).code === 0, 180_000, 1_000);
-  });
+    test("each coordinator restores a replay on the other release's agent", async () => {
+      expectExit(await apply((text) => text + continuousBackupYaml), 0);
+      for (const node of ['etcd0', 'etcd2']) {
+        await waitForRecoveryWindows(cluster);
+        const revision = await putKey(cluster, 'key', node);
+        const windows = await waitForRecoveryWindows(cluster, await putKey(cluster, 'key', 'later'));
+        const { snapshot } = windows.find(({ where, current }) => where === node && current)!;
+        const args = [snapshot, '--until', String(revision), ...confirmed];
+        expectExit(await (node === 'etcd0' ? restore(...args) : releasedCoordinator('restore', ...args)), 0);
+        expect(await value()).toBe(node);
+      }
+    });
 
-  test(
-    "the older release's coordinator can still read the state directory and query the current agent",
-    expectOlderCoordinatorReads,
-  );
-});
+    test('the coordinator of 0.6.0 reads the state directory, and queries and changes the current agent', async () => {
+      await waitFor(
+        'a healthy cluster',
+        async () => (await releasedCoordinator('status')).code === 0,
+        60_000,
+        500,
+      );
+      const commands = [
+        'heal status',
+        'events',
+        'snapshot list',
+        'check',
+        'certs renew',
+        'restart etcd2 --yes',
+      ];
+      for (const command of commands) expectExit(await releasedCoordinator(...command.split(' ')), 0);
+    });
+  },
+);
 
-withAgentsOf('9bfa68d', () => {
-  test('status shows the version of each agent', async () => {
-    const current = /\d+\.\d+\.\d+/.exec((await runProgram(programPaths.agent, ['--version'])).stdout)![0];
-    expect(current).not.toBe('0.1.0');
-    expect((await status()).agents.map(({ version }) => version)).toEqual(['0.1.0', '0.1.0', current]);
-    expect((await cluster.must(['status'])).stdout).toMatch(/^etcd0 +\S+ +0\.1\.0 +yes/m);
-  });
-
-  test('a settings change proceeds, with a warning that older agents cannot test the settings in advance', async () => {
-    const pids = cluster.etcdPids();
-    expectExit(await apply(withSetting), 0, /not tested in advance/);
-    for (const node of cluster.nodes) expect(node.confValue('ETCD_SNAPSHOT_COUNT')).toBe('5000');
-    expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
-  });
-
-  test('setting cipher suites is refused before anything changes, because it requires newer agents', async () => {
-    const before = [cluster.record(), storedTopology()];
-    const withSuites = (text: string) =>
-      text.replace('etcd: {', 'etcd: { options: { cipher-suites: TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 },');
-    expectExit(await apply(withSuites, '--no-restart'), 6, 'requires a newer etcd-agent on etcd0, etcd1');
-    expect([cluster.record(), storedTopology()]).toEqual(before);
-  });
-
-  test('with older agents, monitoring export is refused before it creates its directory', async () => {
-    const dir = join(cluster.stateDir, '..', 'monitoring');
-    expectExit(await cluster.coordinator(['monitoring', 'export', dir]), 6, 'etcd0, etcd1');
-    expect(existsSync(dir)).toBe(false);
-  });
-
-  test('ports change on an older and on a current agent', async () => {
-    const moved = [cluster.node('etcd0'), cluster.node('etcd2')];
-    const { edit, ports } = await otherPorts(moved);
-    // Such an agent cannot identify its own connections, so a brief second one counts as an application's.
-    expectExit(await apply(edit, '--disconnect-clients'), 0);
-    for (const [at, node] of moved.entries()) Object.assign(node.ports, ports[at]);
-    expect((await status()).members).toMatchObject(
-      cluster.nodes.map(({ peerURL, clientURL }) => ({
-        peerURLs: [peerURL],
-        clientURLs: [clientURL],
-        health: 'healthy',
-      })),
-    );
-  });
-
-  test.each(['etcd1', 'etcd2'])('the wiped member %s is repaired', expectWipedMemberRepaired);
-
-  test('certificates are renewed, and the CAs are rotated', async () => {
-    expectExit(await cluster.coordinator(['certs', 'renew']), 0, /not tested with etcd/);
-    await cluster.must(['certs', 'rotate-ca', '--yes'], { timeoutMs: 300_000 });
-    await cluster.must(['certs', 'rotate-ca', '--finish', '--yes']);
-    for (const node of cluster.nodes) expectExit(await cluster.etcdctl(['get', 'key'], [node]), 0);
-  });
-
-  test(
-    "the older release's coordinator can still read the state directory and query the current agent",
-    expectOlderCoordinatorReads,
-  );
-});
-
-withAgentsOf('27d9949', () => {
-  test('with older agents, a port change and an etcd upgrade are refused before anything changes', async () => {
-    const snapshot = () => [cluster.record(), cluster.etcdPids(), storedTopology()];
-    const before = snapshot();
-    const { edit } = await otherPorts(cluster.nodes);
-    const refusal = ['requires a newer etcd-agent on etcd0, etcd1', 'nothing was changed'];
-    for (const more of [['--dry-run'], []]) {
-      expectExit(await apply(edit, ...more), 6, ...refusal);
-      expectExit(await cluster.coordinator(['upgrade', '--yes', ...more]), 6, ...refusal);
+describe.runIf(needs(`release ${oldestRelease}`))('a cluster in which two of three agents run 0.1.0', () => {
+  beforeAll(async () => {
+    release = await releasedPrograms(oldestRelease);
+    cluster = await testCluster({ version: '3.5.30', healing });
+    expectExit(await releasedCoordinator('init', '-f', cluster.topologyFile), 0);
+    for (const node of cluster.nodes) {
+      node.agentProgram = release.agent;
+      await node.installJoinToken((await releasedCoordinator('token', node.name)).stdout.trim());
     }
-    expect(snapshot()).toEqual(before);
+    await cluster.startAgents();
+    expectExit(await releasedCoordinator('bootstrap', '--yes'), 0);
+    await putKey(cluster, 'key', 'value');
+    await upgradeAgent(cluster.node('etcd2'));
+    return () => cluster.close();
+  });
+  const advice = 'install etcd0 etcd1 --package FILES';
+
+  test('status names them with their upgrade command, and reports healthy members', async () => {
+    const { code, stdout } = await cluster.coordinator(['status']);
+    for (const text of ['3 of 3 voters healthy', '0.1.0', advice]) expect(stdout).toContain(text);
+    expect(code).toBe(3);
   });
 
-  test('restart --pending restarts the members whose agent cannot report a pending restart', async () => {
-    const pids = cluster.etcdPids();
-    const applied = await apply(withSetting, '--no-restart');
-    expectExit(applied, 0, 'restart --pending');
-    expect(restartedSince(pids)).toEqual([]);
-    expectExit(await runSuggestedCommand(applied, '--yes'), 0);
-    expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
-    // Only the advice to upgrade the older agents and to back up the state remains.
-    const advice = (await cluster.must(['status'])).stdout.match(/next:.*/g);
-    expect(advice).toEqual([
-      expect.stringContaining('install --package'),
-      expect.stringContaining('backup init'),
+  test.each([
+    'restart --yes',
+    'member remove etcd0 --yes',
+    'member replace etcd0 --yes',
+    'certs renew',
+    'bootstrap --yes',
+    'restore latest --yes --confirm test',
+    'recover --yes --confirm test',
+    'destroy --yes --confirm test',
+    'snapshot list',
+  ])('%s is refused with that command, and changes nothing', async (command) => {
+    const state = () => [cluster.record(), cluster.etcdPids()];
+    const before = state();
+    expectExit(
+      await cluster.coordinator(command.split(' ')),
+      6,
+      'is too old',
+      /install etcd0[\w ]* --package/,
+    );
+    expect(state()).toEqual(before);
+  });
+
+  test('a snapshot and a support bundle can still be saved', async () => {
+    await cluster.must(['snapshot', 'save', join(cluster.dir, 'old.db')]);
+    const { code, stderr } = await cluster.coordinator([
+      'support-bundle',
+      join(cluster.dir, 'bundle.tar.gz'),
     ]);
+    expect(code, stderr).toBe(3);
+  });
+
+  test('the cluster is healthy once they are upgraded', async () => {
+    for (const node of cluster.nodes.slice(0, 2)) await upgradeAgent(node);
+    await waitFor(
+      'a healthy cluster',
+      async () => (await cluster.coordinator(['status'])).code === 0,
+      60_000,
+      500,
+    );
+    expect(await value()).toBe('value');
   });
 });
+
+function releasedCoordinator(...args: string[]) {
+  return runProgram(release.coordinator, ['--state', cluster.stateDir, ...args], { timeoutMs: 240_000 });
+}
+
+async function upgradeAgent(node: TestNode): Promise<void> {
+  await node.terminateAgent('SIGTERM');
+  node.agentProgram = programPaths.agent;
+  await node.startAgent();
+}
 
 async function expectWipedMemberRepaired(wipedNode: string): Promise<void> {
   const node = cluster.node(wipedNode);
@@ -263,42 +219,18 @@ async function expectWipedMemberRepaired(wipedNode: string): Promise<void> {
   expect((await cluster.etcdctl(['get', 'key', '--print-value-only'], [node])).stdout).toBe('value\n');
 }
 
-async function expectOlderCoordinatorReads(): Promise<void> {
-  const older = (...args: string[]) =>
-    runProgram(release.coordinator, ['--state', cluster.stateDir, ...args]);
-  await waitFor('a healthy cluster', async () => (await older('status')).code === 0, 60_000, 500);
-  for (const args of [['heal', 'status'], ['events']]) expectExit(await older(...args), 0);
+async function value(): Promise<string> {
+  return (await valuesWithPrefix(cluster, 'key')).join();
 }
 
-function storedTopology(): string {
-  return readFileSync(join(cluster.stateDir, 'cluster.yaml'), 'utf8');
-}
-
-function apply(edit: (text: string) => string, ...more: string[]) {
-  cluster.writeTopology(edit(storedTopology()));
-  return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes', ...more]);
-}
-
-function withSetting(text: string): string {
-  return text.replace('etcd: {', 'etcd: { snapshotCount: 5000,');
-}
-
-async function otherPorts(nodes: readonly TestNode[]) {
-  const free = await freePorts(nodes.length * 2);
-  const ports = nodes.map((_, at) => ({ client: free[at * 2]!, peer: free[at * 2 + 1]! }));
-  const keys = ({ client, peer }: (typeof ports)[number]) => `clientPort: ${client}, peerPort: ${peer}`;
-  const edit = (text: string) =>
-    nodes.reduce((edited, node, at) => edited.replace(keys(node.ports), keys(ports[at]!)), text);
-  return { ports, edit };
-}
-
-function restartedSince(pids: ReturnType<TestCluster['etcdPids']>): string[] {
-  return cluster.nodes.filter((node) => node.etcdPid() !== pids[node.name]).map(({ name }) => name);
+function apply(edit: (text: string) => string) {
+  cluster.writeTopology(edit(readFileSync(join(cluster.stateDir, 'cluster.yaml'), 'utf8')));
+  return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes']);
 }
 
 async function status() {
   return JSON.parse((await cluster.coordinator(['status', '-o', 'json'])).stdout) as {
-    agents: { version: string }[];
+    drain: { node: string } | null;
     members: { name: string; id: string; role: string; health: string }[];
   };
 }

@@ -10,7 +10,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { repoRoot } from './programs.js';
 
 /** The commit of 0.6.0, the only other release that must work with this one. */
@@ -49,6 +49,11 @@ export async function releasedPrograms(commit: string): Promise<ReleasedPrograms
   return { agent: join(dir, 'agent', 'main.js'), coordinator: join(dir, 'coordinator', 'main.js') };
 }
 
+/** Returns the path of a module with the exports of that release's protocol package. */
+export async function releasedProtocol(commit: string): Promise<string> {
+  return join(dirname((await releasedPrograms(commit)).agent), '..', 'protocol.mjs');
+}
+
 async function bundle(commit: string, source: string): Promise<void> {
   const { build } = await import('esbuild');
   const archive = join(source, 'source.tar');
@@ -61,6 +66,16 @@ async function bundle(commit: string, source: string): Promise<void> {
   );
   execFileSync('tar', ['-xf', archive, '-C', source]);
   const projects = [...names, ...readdirSync(join(source, 'packages')).map((name) => `packages/${name}`)];
+  const nodePaths = projects.map((path) => join(repoRoot, path, 'node_modules'));
+  await build({
+    entryPoints: [join(source, 'packages/protocol/src/index.ts')],
+    outfile: join(source, 'out', 'protocol.mjs'),
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    nodePaths,
+    logLevel: 'error',
+  });
   for (const name of names) {
     const out = join(source, 'out', name);
     await build({
@@ -77,7 +92,7 @@ async function bundle(commit: string, source: string): Promise<void> {
         '@etcd-agent/protocol/durations': join(source, 'packages/protocol/src/text/durations.ts'),
         '@etcd-agent/protocol/shell-quote': join(source, 'packages/protocol/src/text/shell-quote.ts'),
       },
-      nodePaths: projects.map((path) => join(repoRoot, path, 'node_modules')),
+      nodePaths,
       define: {
         'import.meta.dirname': '__dirname',
         'import.meta.filename': '__filename',

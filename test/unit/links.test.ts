@@ -41,25 +41,8 @@ it('the link check detects a missing page and a missing heading', () => {
   ).toHaveLength(2);
 });
 
-it.each([
-  ['harden.md', 'guides/harden.md'],
-  ['install.md', 'guides/install.md'],
-  ['install.md#fips-mode', 'guides/hardened-hosts.md#fips-mode'],
-  ['install.md#without-ssh', 'guides/manual-stages.md#without-ssh'],
-  ['migrate.md', 'guides/migrate.md'],
-  ['recovery.md#the-coordinator-is-lost', 'guides/lost-coordinator.md'],
-  ['recovery.md#undo-a-rebuild', 'guides/lost-cluster.md#undo-a-rebuild'],
-  ['upgrade.md', 'guides/upgrade.md#etcd'],
-])('the link docs/%s, which released versions print, leads to %s', (link, target) => {
-  const [path, anchor] = link.split('#');
-  const sections = readFileSync(join(root, 'docs', path!), 'utf8')
-    .split(/^#+ /m)
-    .slice(1);
-  const section = sections.find((text) => anchor === undefined || anchorOf(text.split('\n')[0]!) === anchor);
-  expect(section).toContain(`](${target})`);
-});
-
-it('every page and section of the last release can still be linked to', () => {
+// For 0.6.0: replace the list with the links of this release.
+it('every link that 0.6.0 prints, also in its alert rules, still works', () => {
   const lines = readFileSync(join(import.meta.dirname, 'testdata/released-anchors.txt'), 'utf8')
     .trim()
     .split('\n');
