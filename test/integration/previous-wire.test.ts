@@ -41,8 +41,23 @@ describe.runIf(needs(`release ${previousRelease}`))('compared with 0.6.0', () =>
   });
 
   test('the only methods and request fields that are gone served earlier agents', () => {
-    expect(Object.keys(previous).filter((method) => !(method in current))).toMatchInlineSnapshot();
-    expect(differences(previous, current, 'params')).toMatchInlineSnapshot();
+    expect(Object.keys(previous).filter((method) => !(method in current))).toMatchInlineSnapshot(`
+      [
+        "pki.install",
+        "pki.revoked",
+        "etcd.clients",
+        "peer.lastQuorum",
+        "history.log",
+        "history.replay",
+        "history.replayKeys",
+        "install.begin",
+        "install.piece",
+        "snapshot.begin",
+        "snapshot.piece",
+        "snapshot.read",
+      ]
+    `);
+    expect(differences(previous, current, 'params')).toMatchInlineSnapshot(`{}`);
   });
 });
 
