@@ -174,11 +174,8 @@ describe.runIf(needs(`release ${oldestRelease}`))('a cluster in which two of thr
 
   test('a snapshot and a support bundle can still be saved', async () => {
     await cluster.must(['snapshot', 'save', join(cluster.dir, 'old.db')]);
-    const { code, stderr } = await cluster.coordinator([
-      'support-bundle',
-      join(cluster.dir, 'bundle.tar.gz'),
-    ]);
-    expect(code, stderr).toBe(3);
+    const bundle = await cluster.coordinator(['support-bundle', join(cluster.dir, 'bundle.tar.gz')]);
+    expectExit(bundle, 0, 'etcd0 is not included');
   });
 
   test('the cluster is healthy once they are upgraded', async () => {
