@@ -12,7 +12,7 @@ const longRunCpuMicroseconds = 1_000_000;
 const warmUpMs = 20_000;
 
 /**
- * Runs a file as `require` does. It has no `import()` in it: a script whose code was kept loses how it imports (Node 20).
+ * Runs a file as `require` does. It must not use `import()`, which in a vm.Script is experimental and prints a warning.
  * @param {string} file a bundle, whole in itself
  * @param {number} [codeBytesMin] what less is compiled by the end was no run of much use to the next
  */

@@ -23,7 +23,12 @@ function run(body: string, command = 'program') {
 
 test.each([
   ['a requested exit', 'exitNow(130)', 130, /^$/],
-  ['an exit without execve', 'delete process.execve; exitNow(4)', 4, /^$/],
+  [
+    'an exit without a shell',
+    "const { execve } = process; process.execve = (_, ...rest) => execve('/nonexistent', ...rest); exitNow(4)",
+    4,
+    /^$/,
+  ],
   ['an idle event loop', 'process.exitCode = 3', 3, /^$/],
   ['an uncaught error', "throw new Error('planted')", 1, /^Error: planted\n +at /],
   ['an unhandled rejection', "Promise.reject(new Error('planted'))", 1, /^Error: planted\n +at /],
@@ -53,13 +58,9 @@ test('the next command of a script finds its pipes in blocking mode', () => {
   expect(lines.slice(2)).toEqual(lines.slice(0, 2));
 });
 
-/** With `process.exit`, about half of these runs deadlock on Node.js 24. */
-test('a process exits while V8 is compiling and a garbage collection is due', () => {
-  const body = `
-    const steps = Array.from({ length: 40 }, (_, i) => 's = (s * ' + i + '.5 + a.x) % 1000003;').join('');
-    const functions = Array.from({ length: 100 }, (_, i) => new Function('a', 'let s = ' + i + ';' + steps + 'return s'));
-    for (let x = 0; x < 10; x++) for (const f of functions) f({ x });
-    globalThis.buffers = [1, 2, 3].map(() => Buffer.allocUnsafeSlow(30e6));
-    exitNow(3);`;
-  expect(run(body, 'for i in 1 2 3 4 5; do program; printf $?; done').stdout).toBe('33333');
+/** With `process.exit`, this process hangs. */
+test('a process exits while a file request hangs', () => {
+  const fifo = join(temporaryDirectory(), 'fifo');
+  const body = `require('node:fs').open('${fifo}', () => {}); setTimeout(() => exitNow(3), 200)`;
+  expect(run(body, `mkfifo '${fifo}' && program`).status).toBe(3);
 });

@@ -1,13 +1,10 @@
 /**
- * Exits a process without Node.js's shutdown, which can deadlock: it waits for V8's compiler threads, and one of those may
- * be waiting for the main thread to collect garbage (https://github.com/nodejs/node/issues/54918). Every program exits
- * through this module. It is a separate export, because the bundle for `--help` must stay small.
+ * Exits a process without Node.js's shutdown, which waits for all of its threads, and so hangs with any file or DNS
+ * request, for example on a dead NFS mount. Before 26.15.1, it can also deadlock with V8's compiler threads
+ * (https://github.com/nodejs/node/issues/54918). Every program exits through this module. It is a separate export, because
+ * the bundle for `--help` must stay small.
  */
-import { accessSync, constants } from 'node:fs';
 import { inspect } from 'node:util';
-import { collectGarbage } from '../files/buffers.js';
-
-const shell = '/bin/sh';
 
 interface StandardStream {
   readonly _handle?: { setBlocking?(isBlocking: boolean): void } | null;
@@ -37,25 +34,14 @@ export function handleImplicitExits(): void {
   process.on('beforeExit', () => exitNow());
 }
 
+/** The kernel ends all other threads in an `execve`, and the shell supplies the exit code. */
 function avoidShutdown(code: number): void {
   try {
-    replaceProcess(code);
+    restoreStandardStreams();
+    process.execve?.('/bin/sh', ['sh', '-c', `exit ${code & 0xff}`], {});
   } catch {
-    // The fallback also covers this case.
+    // Without a shell, Node.js shuts down as usual.
   }
-  // A full collection releases the waiting threads, and leaves the last compilations megabytes to allocate. It is only
-  // the fallback, because it takes longer and leaves the shutdown waiting for file and DNS requests.
-  collectGarbage();
-}
-
-/** The kernel ends all other threads in an `execve`, and the shell supplies the exit code. Returns if unsupported. */
-function replaceProcess(code: number): void {
-  const { execve } = process;
-  if (execve === undefined) return;
-  // In some Node.js releases, a failed `execve` aborts the process.
-  accessSync(shell, constants.X_OK);
-  restoreStandardStreams();
-  execve(shell, ['sh', '-c', `exit ${code & 0xff}`], {});
 }
 
 /** Node.js's shutdown would do this. The next command of a script shares the pipes and the terminal. */

@@ -75,7 +75,7 @@ function transpiledSources(): string {
     outdir: to,
     outbase: from,
     format: 'esm',
-    target: 'es2022',
+    target: `node${process.versions.node}`,
   });
   writeFileSync(join(to, 'package.json'), '{"type":"module"}');
   sources = to;
