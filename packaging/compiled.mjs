@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { capture } from '../scripts/setup/child.mjs';
+import { nodeTarget } from '../scripts/setup/esbuild.mjs';
 import { root } from '../scripts/setup/paths.mjs';
 
 /**
@@ -44,7 +45,7 @@ async function starter() {
     bundle: true,
     write: false,
     platform: 'node',
-    target: 'node24',
+    target: nodeTarget,
     format: 'cjs',
     define: { 'import.meta.dirname': '__dirname' },
   });

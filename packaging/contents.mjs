@@ -22,14 +22,14 @@ import { runtime, runtimePin } from './runtime.mjs';
 
 /**
  * What is the same in every format of a package.
- * @typedef {{ bundle: Awaited<ReturnType<typeof bundleProgram>>, node: { node: string, licence: string }, commands: import('./commands.mjs').Command }} Parts
- * @param {string} [standIn] a program to put in the place of Node's
+ * @typedef {{ bundle: Awaited<ReturnType<typeof bundleProgram>>, node: { node: string, libatomic?: string, licence: string }, commands: import('./commands.mjs').Command }} Parts
+ * @param {string} [standIn] a program to put in the place of Node's, without libatomic
  * @returns {Promise<Parts>}
  */
 export async function partsOf({ program, isCompiled }, architecture, standIn) {
   // V8 reads the whole source at startup and keeps it in memory. Names are kept for stack traces.
   const compact = { minifyWhitespace: true, lineLimit: 500 };
-  const bundle = await bundleProgram(program, 'node24', compact);
+  const bundle = await bundleProgram(program, compact);
   const node =
     standIn === undefined ? await runtime(architecture) : { node: standIn, licence: join(root, 'LICENSE') };
   // Compiling runs the packaged Node.js, and a build must not depend on whether this machine can emulate arm64.
@@ -70,11 +70,13 @@ export function contentsOf(product, format, release, { bundle, node, commands })
     folder,
     libraries: licencesOf(libraries),
     node: { version: runtimePin.version, text: readFileSync(node.licence, 'utf8') },
+    libatomicVersion: runtimePin.libatomicVersion,
   });
   const manifest = { name: product.name, version: release.version, type: 'module', private: true };
   const entries = [
     { path: `/usr/bin/${product.command}`, mode: 0o755, contents: launcher(product, files) },
     { path: `${folder}/bin/node`, mode: 0o755, from: node.node },
+    ...(node.libatomic ? [{ path: `${folder}/lib/libatomic.so.1`, mode: 0o644, from: node.libatomic }] : []),
     { path: `${folder}/package.json`, mode: 0o644, contents: `${JSON.stringify(manifest, null, 2)}\n` },
     ...files.map(({ path, contents }) => ({ path: `${folder}/${path}`, mode: 0o644, contents })),
     ...product.files.map(({ from, link, path, configuration }) => ({
@@ -193,6 +195,12 @@ const documents = {
       path: `/usr/share/licenses/${name}/LICENSE`,
       mode: 0o644,
       contents: readFileSync(join(root, 'LICENSE')),
+      kind: 'licence',
+    },
+    {
+      path: `/usr/share/licenses/${name}/COPYING3`,
+      mode: 0o644,
+      contents: readFileSync(join(root, 'packaging', 'libatomic', 'COPYING3')),
       kind: 'licence',
     },
     { path: `/usr/share/licenses/${name}/copyright`, mode: 0o644, contents: copyright, kind: 'licence' },

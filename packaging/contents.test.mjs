@@ -50,12 +50,14 @@ describe('licenses', () => {
     const text = copyrightFile({
       folder: '/usr/lib/x',
       libraries,
-      node: { version: '24', text: 'of Node\n\nand V8' },
+      node: { version: '26', text: 'of Node\n\nand V8' },
+      libatomicVersion: '12.2.0-14+deb12u1',
     });
     expect(text).toContain(
       'Comment: left 1.0.0\nCopyright: Copyright (c) 2020 Left\nLicense: MIT (left)\n Copyright (c) 2020 Left\n .\n use it\n',
     );
     expect(text).toContain(' of Node\n .\n and V8\n');
+    expect(text).toMatch(/gcc-12\/12\.2\.0-14%2Bdeb12u1\/\n.*\n GCC RUNTIME LIBRARY EXCEPTION\n/s);
   });
 });
 

@@ -11,7 +11,7 @@ import { stage } from './stage.mjs';
  * What Node is linked with, as Debian 11, Ubuntu 20.04 and later call it (before: libgcc1); the account and the directories are
  * made by systemd's programs.
  */
-const depends = ['libc6 (>= 2.28)', 'libgcc-s1 (>= 3.4)', 'libstdc++6 (>= 5.2)'];
+const depends = ['libc6 (>= 2.28)', 'libgcc-s1 (>= 4.3)', 'libstdc++6 (>= 7)'];
 
 export function debName({ name }, { version, architecture }) {
   return `${name}_${version}-1_${architecture}.deb`;

@@ -45,10 +45,10 @@ function readLicence(folder) {
 /**
  * Debian's copyright file, in its machine-readable form; RPM takes the same. The Apache License is on every Debian host, and
  * beside this file in an RPM, and is not repeated.
- * @param {{ folder: string, libraries: ReturnType<typeof licencesOf>, node: { version: string, text: string } }} parts
+ * @param {{ folder: string, libraries: ReturnType<typeof licencesOf>, node: { version: string, text: string }, libatomicVersion: string }} parts
  *   `folder`: where on a host the program is
  */
-export function copyrightFile({ folder, libraries, node }) {
+export function copyrightFile({ folder, libraries, node, libatomicVersion }) {
   const apache = squeezed(readFileSync(join(root, 'LICENSE'), 'utf8'));
   const stanzas = [
     [
@@ -61,6 +61,7 @@ export function copyrightFile({ folder, libraries, node }) {
       'Copyright: Node.js contributors and others named in the license',
       `License: Node.js\n${indented(node.text)}`,
     ],
+    libatomicStanza(folder, libatomicVersion),
     ...libraries.map(({ name, version, licence, text }) => [
       `Files: ${folder}/bundle/*`,
       `Comment: ${name} ${version}`,
@@ -76,6 +77,23 @@ const apacheNote = [
   'Licensed under the Apache License, Version 2.0. On Debian systems its text is in',
   '/usr/share/common-licenses/Apache-2.0; in an RPM, see LICENSE in this directory.',
 ].join('\n');
+
+/** @param {string} folder @param {string} version @returns {string[]} */
+function libatomicStanza(folder, version) {
+  const exception = readFileSync(join(root, 'packaging', 'libatomic', 'COPYING.RUNTIME'), 'utf8');
+  const text = `Licensed under the GNU General Public License, version 3 or later, with the
+exception below. On Debian systems the license is in
+/usr/share/common-licenses/GPL-3; in an RPM, see COPYING3 in this directory.
+
+${exception.trim()}`;
+  return [
+    `Files: ${folder}/lib/libatomic.so.1`,
+    `Comment: Unmodified from Debian's libatomic1 ${version}. Its source code is at`,
+    ` https://snapshot.debian.org/package/gcc-12/${encodeURIComponent(version)}/`,
+    'Copyright: Free Software Foundation, Inc.',
+    `License: GPL-3+ with GCC-Runtime-Library exception\n${indented(text)}`,
+  ];
+}
 
 function copyrightLine(text) {
   return /^.*copyright\s+(?:\(c\)|©|\d{4}).*$/im.exec(text)?.[0].trim();

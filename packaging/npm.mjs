@@ -19,7 +19,7 @@ export async function makeNpmFolder(build) {
   const version = build ?? (await sourceVersion()).version;
   const libraries = new Set();
   for (const [program, command] of Object.entries(commands)) {
-    const bundle = await bundleProgram(program, 'node24');
+    const bundle = await bundleProgram(program);
     for (const each of bundle.libraries) libraries.add(each);
     // The launcher runs the whole program only.
     const files = bundle.files.filter(({ path }) => path !== join('bundle', 'help.cjs'));

@@ -41,6 +41,9 @@ export async function makeRpm(product, entries, { release, level, work, out }) {
     debug_package: '%{nil}',
     __os_install_post: '%{nil}',
     _build_id_links: 'none',
+    // The bundled libatomic is private: the host need not have one, and other packages cannot use this one.
+    __requires_exclude: '^libatomic',
+    __provides_exclude: '^libatomic',
   };
   const defines = Object.entries(macros).flatMap(([name, value]) => ['--define', `${name} ${value}`]);
   await run(
@@ -99,7 +102,7 @@ function specOf(product, entries, { version, seconds, architecture }) {
 Version: ${version}
 Release: 1
 Summary: ${summary}
-License: Apache-2.0 AND MIT AND BSD-3-Clause AND ISC AND BSD-2-Clause
+License: Apache-2.0 AND MIT AND BSD-3-Clause AND ISC AND BSD-2-Clause AND (GPL-3.0-or-later WITH GCC-exception-3.1)
 Group: System Environment/Daemons
 Packager: ${maintainer}
 URL: https://etcd.io/

@@ -24,7 +24,7 @@ export async function bundle() {
   const stale = programs.filter((program) => !isMadeFrom(program, inputs));
   if (stale.length === 0) return;
   await step('bundling (esbuild)', async () => {
-    const bundles = await Promise.all(stale.map((program) => bundleProgram(program, 'node24')));
+    const bundles = await Promise.all(stale.map((program) => bundleProgram(program)));
     for (const [index, program] of stale.entries()) install(program, bundles[index].files, inputs);
   });
 }

@@ -5,6 +5,9 @@ import { join } from 'node:path';
 import { Failure } from './failure.mjs';
 import { root } from './paths.mjs';
 
+/** The oldest Node.js that runs a bundle, as esbuild names it. */
+export const nodeTarget = 'node26';
+
 // A module of CommonJS has all of these but the last, which it gets here. Files are found by where a bundle is: always bundle/.
 const importMeta = {
   'import.meta.dirname': '__dirname',
@@ -25,36 +28,35 @@ const compilerOptions = {
 /**
  * Bundles `agent` or `coordinator` from its TypeScript sources, with all that it uses. Nothing is written.
  * @param {'agent' | 'coordinator'} program
- * @param {string} target the oldest Node that it is to run on, as esbuild names it
  * @param {import('esbuild').BuildOptions} [options] additional options for bundle/main.cjs
  * @returns {Promise<{ files: { path: string, contents: Uint8Array }[], libraries: string[] }>} files by their path in the
  *   program's own folder, bundle/main.cjs the last; `libraries`: folders of all npm packages of which something is inside
  * @throws {Failure} with esbuild's message
  */
-export async function bundleProgram(program, target, options = {}) {
-  const main = await bundleEntry(program, 'main', target, {
+export async function bundleProgram(program, options = {}) {
+  const main = await bundleEntry(program, 'main', {
     ...options,
     plugins: [withoutAge, withUnitScript],
   });
-  const age = await bundleEntry(program, 'age', target, {
+  const age = await bundleEntry(program, 'age', {
     entryPoints: [createRequire(join(root, 'packages', 'offsite', 'package.json')).resolve('age-encryption')],
   });
   const page = program === 'coordinator' ? await bundlePage() : [];
   const libraries = librariesOf([main, age, ...page].flatMap(({ metafile }) => Object.keys(metafile.inputs)));
   // All that is in it is in main.cjs, too.
   const help = existsSync(join(root, program, 'src', 'help.ts'))
-    ? [await bundleEntry(program, 'help', target, { minify: true, plugins: [withoutCommands] })]
+    ? [await bundleEntry(program, 'help', { minify: true, plugins: [withoutCommands] })]
     : [];
   const workers =
     program === 'agent'
-      ? [await bundleEntry(program, 'database-worker', target, { plugins: [onlyUsedModules] })]
+      ? [await bundleEntry(program, 'database-worker', { plugins: [onlyUsedModules] })]
       : [];
   const files = [...page, ...help, ...workers, age, main].map(({ path, contents }) => ({ path, contents }));
   return { files: [...protoFiles(libraries), ...files], libraries };
 }
 
 /** @returns {Promise<{ path: string, contents: Uint8Array, metafile: import('esbuild').Metafile }>} */
-async function bundleEntry(program, entry, target, more = {}) {
+async function bundleEntry(program, entry, more = {}) {
   // Only here: this file is also loaded before anything has been installed.
   const { build } = await import('esbuild');
   const path = join('bundle', `${entry}.cjs`);
@@ -68,10 +70,10 @@ async function bundleEntry(program, entry, target, more = {}) {
     write: false,
     metafile: true,
     platform: 'node',
-    target,
+    target: nodeTarget,
     // CommonJS starts quicker than modules do, and what is imported by a command is still evaluated when it is asked for.
     format: 'cjs',
-    // None is left, of built-in modules either: kept code cannot do it (compiled-code.mjs).
+    // None is left, of built-in modules either: a vm.Script cannot import (compiled-code.mjs).
     supported: { 'dynamic-import': false },
     tsconfigRaw: { compilerOptions },
     define: importMeta,
@@ -139,13 +141,13 @@ async function bundlePage() {
   const source = (...path) => [join(root, 'packages', 'page', ...path)];
   const forBrowsers = {
     platform: 'browser',
+    target: ['chrome123', 'firefox120', 'safari17.5'],
     format: 'iife',
     minify: true,
     define: {},
     banner: {},
     loader: { '.html': 'copy', '.svg': 'copy' },
   };
-  const browsers = ['chrome123', 'firefox120', 'safari17.5'];
   const entries = {
     'page.js': source('src', 'main.tsx'),
     'page.css': source('static', 'page.css'),
@@ -156,7 +158,7 @@ async function bundlePage() {
     Object.entries(entries).map(async ([name, entryPoints]) => {
       const path = join('bundle', name);
       const outfile = join(root, 'coordinator', path);
-      const made = await bundleEntry('coordinator', name, browsers, { ...forBrowsers, entryPoints, outfile });
+      const made = await bundleEntry('coordinator', name, { ...forBrowsers, entryPoints, outfile });
       return { ...made, path };
     }),
   );

@@ -1,9 +1,9 @@
 // The downloads of etcd that outlast a Debian suite. An official release is verified against its SHA256SUMS. The releases of
 // 3.3 have no such file, so Debian's archived packages are used instead, and verified against the digests in archived-etcd.json.
-import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { run } from './child.mjs';
+import { download, downloaders, downloadPinned, sha256Of } from './download-file.mjs';
 import { addEtcd, etcdPrograms, installEtcd } from './etcd.mjs';
 import { Failure } from './failure.mjs';
 import { scratch } from './paths.mjs';
@@ -14,15 +14,8 @@ const server = process.env.ETCD_AGENT_RELEASE_MIRROR || 'https://github.com/etcd
 const next =
   'run the same command again, set ETCD_BIN=/path/to/etcd, or set ETCD_AGENT_RELEASE_MIRROR to a mirror of the etcd releases';
 
-/** @typedef {{ name: string, sha1: string, sha256: string }} ArchivedPackage */
-/** @type {{ archive: string, snapshots: string, packages: Record<string, Record<string, ArchivedPackage[]>> }} */
+/** @type {Record<string, Record<string, import('./download-file.mjs').PinnedPackage[]>>} */
 const archived = JSON.parse(readFileSync(new URL('archived-etcd.json', import.meta.url), 'utf8'));
-
-/** The options that precede the output file. Unlike fetch by default, these programs use https_proxy. */
-const downloaders = {
-  curl: ['-fsSL', '--connect-timeout', '30', '--speed-time', '60', '--output'],
-  wget: ['--no-verbose', '--tries=1', '--timeout=60', '--output-document'],
-};
 
 /** @returns {void} @throws {Failure} if a program for downloading or unpacking a release is missing */
 export function checkReleaseTools() {
@@ -68,7 +61,7 @@ export async function addOfficialRelease(suite, version) {
 
 /** @param {string} version @returns {boolean} */
 export function hasArchivedPackages(version) {
-  return archived.packages[version]?.[architecture] !== undefined;
+  return archived[version]?.[architecture] !== undefined;
 }
 
 /**
@@ -86,8 +79,10 @@ export async function addArchivedPackages(suite, version, mirror) {
   const folder = mkdtempSync(join(scratch, 'archived-'));
   const files = join(folder, 'files');
   try {
-    for (const pinned of archived.packages[version][architecture]) {
-      const deb = await step(`downloading ${pinned.name}`, () => downloadPinned(pinned, mirror, folder));
+    for (const pinned of archived[version][architecture]) {
+      const deb = await step(`downloading ${pinned.name}`, () =>
+        downloadPinned(pinned, { directory: 'pool/main/e/etcd', mirror, folder }),
+      );
       await run('dpkg', ['-x', deb, files], { log: 'dpkg', what: `${pinned.name} could not be unpacked` });
     }
     return await addEtcd({ unpack: async () => files }, suite, version);
@@ -96,46 +91,13 @@ export async function addArchivedPackages(suite, version, mirror) {
   }
 }
 
-/**
- * Tries each server in turn. Debian's snapshot service keeps every file, under its SHA-1.
- * @param {ArchivedPackage} pinned @param {string | undefined} mirror @param {string} folder
- * @returns {Promise<string>} the file's path
- */
-async function downloadPinned({ name, sha1, sha256 }, mirror, folder) {
-  const pools = [mirror ?? [], archived.archive].flat().map((uri) => uri.replace(/\/+$/, ''));
-  const reasons = [];
-  for (const url of [
-    ...pools.map((uri) => `${uri}/pool/main/e/etcd/${name}`),
-    `${archived.snapshots}/${sha1}`,
-  ]) {
-    try {
-      const file = await download(url, folder);
-      if (sha256Of(file) === sha256) return file;
-      reasons.push(`${url} does not match the pinned checksum`);
-    } catch (error) {
-      if (!(error instanceof Failure)) throw error;
-      reasons.push(error.message);
-    }
-  }
-  throw new Failure({
-    what: `${name} is unavailable`,
-    cause: reasons.join('; '),
-    next: 'run the same command again, or set ETCD_AGENT_DEBIAN_MIRROR to a mirror that has the file',
-  });
-}
-
-/** @param {string} file @returns {string} */
-function sha256Of(file) {
-  return createHash('sha256').update(readFileSync(file)).digest('hex');
-}
-
 /** @param {string} releaseUrl @param {string} name @param {string} folder @returns {Promise<string>} the file's path */
 async function downloadVerified(releaseUrl, name, folder) {
-  const sums = readFileSync(await download(`${releaseUrl}/SHA256SUMS`, folder), 'utf8');
+  const sums = readFileSync(await download(`${releaseUrl}/SHA256SUMS`, folder, next), 'utf8');
   const expected = [...sums.matchAll(/^([0-9a-f]{64}) [ *](\S+)/gm)].find((line) => line[2] === name)?.[1];
   if (expected === undefined)
     throw new Failure({ what: `SHA256SUMS has no checksum for ${name}`, where: releaseUrl, next });
-  const file = await download(`${releaseUrl}/${name}`, folder);
+  const file = await download(`${releaseUrl}/${name}`, folder, next);
   const actual = sha256Of(file);
   if (actual === expected) return file;
   throw new Failure({
@@ -144,21 +106,4 @@ async function downloadVerified(releaseUrl, name, folder) {
     cause: `the download is incomplete or was modified: its SHA-256 is ${actual}, not ${expected}`,
     next,
   });
-}
-
-/** @param {string} url @param {string} folder @returns {Promise<string>} the file's path */
-async function download(url, folder) {
-  const file = join(folder, basename(url));
-  const program = Object.keys(downloaders).find(findProgram);
-  try {
-    await run(program, [...downloaders[program], file, url], {
-      log: 'download-etcd',
-      what: `${url} could not be downloaded`,
-    });
-  } catch (error) {
-    if (!(error instanceof Failure)) throw error;
-    // The default advice concerns npm and apt.
-    throw new Failure({ ...error.facts, next });
-  }
-  return file;
 }

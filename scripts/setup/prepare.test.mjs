@@ -41,7 +41,7 @@ let requests;
 
 beforeEach(async () => {
   home = realpathSync(mkdtempSync(join(tmpdir(), 'setup test-')));
-  for (const path of ['scripts/setup', 'packaging/tools.mjs'])
+  for (const path of ['scripts/setup', 'packaging/tools.mjs', 'packaging/libatomic.mjs'])
     cpSync(join(root, path), join(home, path), { recursive: true });
   write('scripts/setup/dependencies.mjs', 'export async function installDependencies() {}');
   write('scripts/setup/build.mjs', 'export async function build() {}');
@@ -233,8 +233,9 @@ describe('after a change in Debian', () => {
       const url = `http://127.0.0.1:${server.address().port}`;
       const pinned = { name: 'old.deb', sha1: 'abc', sha256: createHash('sha256').update(deb).digest('hex') };
       const packages = { '3.3.25': { [architecture]: [pinned] } };
-      const sources = { archive: `${url}/archive`, snapshots: `${url}/file`, packages };
-      write('scripts/setup/archived-etcd.json', JSON.stringify(sources));
+      const sources = { archive: `${url}/archive`, snapshots: `${url}/file` };
+      write('scripts/setup/debian-archive.json', JSON.stringify(sources));
+      write('scripts/setup/archived-etcd.json', JSON.stringify(packages));
       writeProgram('bin/apt-get', 'exit 100');
     });
 
@@ -253,6 +254,29 @@ describe('after a change in Debian', () => {
       expect(existsSync(join(home, '.cache/etcd'))).toBe(false);
     });
   });
+});
+
+it('without apt and dpkg, the package build takes libatomic from the pinned package', async () => {
+  for (const name of ['curl', 'xz']) symlinkSync(findProgram(name), join(home, 'bin', name));
+  write('libatomic/usr/lib/libatomic.so.1', 'the library');
+  write(
+    'libatomic/DEBIAN/control',
+    'Package: libatomic1\nVersion: 1\nArchitecture: all\nMaintainer: x <x@example.org>\nDescription: x\n',
+  );
+  execFileSync('chmod', ['-R', '755', 'libatomic'], { cwd: home });
+  execFileSync('dpkg-deb', ['-Zxz', '--build', 'libatomic'], { cwd: home, stdio: 'pipe' });
+  const deb = readFileSync(join(home, 'libatomic.deb'));
+  routes['/archive/pool/main/g/gcc-12/libatomic.deb'] = (response) => response.end(deb);
+  const url = `http://127.0.0.1:${server.address().port}`;
+  write('scripts/setup/debian-archive.json', JSON.stringify({ archive: `${url}/archive`, snapshots: url }));
+  const sha256 = createHash('sha256').update(deb).digest('hex');
+  const pin = { package: { name: 'libatomic.deb', sha1: 'abc', sha256 }, path: 'usr/lib/libatomic.so.1' };
+  mkdirSync(join(home, 'scratch'));
+
+  const { value, output } = await runInCopy(`
+    const { fetchLibatomic } = await import('./packaging/libatomic.mjs');
+    return String(await fetchLibatomic(${JSON.stringify(pin)}, 'amd64', process.cwd() + '/scratch'));`);
+  expect(value, output).toBe('the library');
 });
 
 it('without dpkg, the package build needs only rpmbuild', async () => {

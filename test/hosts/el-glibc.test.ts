@@ -1,4 +1,4 @@
-import { realpathSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { etcdBinaries, expectExit } from '../support/index.js';
 import { rotatingVersion } from '../support/rotation.js';
@@ -25,6 +25,7 @@ test.runIf(needs('root', 'el-glibc', `etcd ${version}`))(
     skip(unavailable !== undefined, unavailable);
     const chroot = new Chroot();
     chroot.copy(libraries, 'lib64');
+    expect(existsSync(chroot.path('lib64/libatomic.so.1'))).toBe(false);
     chroot.copy(realpathSync(etcdBinaries(version).etcd), 'bin/etcd');
     chroot.unpack((await agentPackage()).rpm);
     chroot.unpack(await coordinatorRpm());

@@ -12,6 +12,7 @@ import { installEtcd, setEtcdSource } from './lab/etcd-source.js';
 import { agentFromPackage, distributionOnly, type HostSoftware, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
+import { expectNoLibatomic } from './lab/libatomic.js';
 import {
   initCoordinator,
   probeAgent,
@@ -63,8 +64,9 @@ function defineTests(lab: Lab): void {
   const etcd2 = lab.host('etcd2');
 
   describe('installation', () => {
-    test('no host has Node.js, two have no agent, and one has no etcd binary or user', async () => {
+    test('no host has Node.js or libatomic, two have no agent, and one has no etcd binary or user', async () => {
       for (const host of lab.hosts) expect((await host.run('sh', '-c', 'command -v node')).code).not.toBe(0);
+      await lab.onAll(expectNoLibatomic);
       for (const host of [etcd0, etcd2])
         expect((await host.run('test', '-e', '/usr/bin/etcd-agent')).code).toBe(1);
       expect((await etcd2.run('sh', '-c', 'command -v etcd || id etcd')).code).not.toBe(0);
@@ -83,6 +85,7 @@ function defineTests(lab: Lab): void {
       expect(output.split(nextCommand)).toHaveLength(2);
       await expectInstalledOnly(etcd2);
       expect(await etcd2.must('rpm', '--verify', '--nodeps', 'etcd-agent')).toBe('');
+      expect(await etcd2.must('rpm', '-q', '--provides', 'etcd-agent')).not.toContain('libatomic');
     });
 
     test('all hosts have the same agent version, the man page and shell completion', async () => {

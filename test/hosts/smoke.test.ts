@@ -1,6 +1,7 @@
 /**
  * A short run through installation, a repair, a reboot and a restore, with the template's timers. The hosts boot the tar
- * file in ETCD_AGENT_TEST_ROOTFS, or else have the EL-like profile. Use nothing here that only Debian has.
+ * file in ETCD_AGENT_TEST_ROOTFS, or else have the EL-like profile, except that ETCD_AGENT_TEST_DEBIAN=trixie selects plain
+ * Debian 13. Use nothing here that only Debian has.
  */
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -12,21 +13,28 @@ import { reboot, wipeDataDir } from '../worlds/hosts/faults.js';
 import { HostsWorld } from '../worlds/hosts/hosts-world.js';
 import { elLike, sudoUser } from './lab/el-profile.js';
 import { dnf, emulateEl8, publishRpms } from './lab/el8.js';
-import type { LabHost } from './lab/host.js';
+import { uninstallEtcd } from './lab/etcd-packages.js';
+import { distributionOnly, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
+import { expectNoLibatomic, removeLibatomic } from './lab/libatomic.js';
 import { slowThreshold, waitForHealthyCluster } from './lab/operator.js';
 import { agentPackage } from './lab/packages.js';
 import { runDir } from './lab/paths.js';
+import { mainPid } from './lab/services.js';
 import * as ssh from './lab/ssh.js';
 
 const quietMs = 5 * 60_000;
 /** A static build. Debian's builds need a newer glibc than EL 8 has. */
 const etcdVersion = requestedEtcdVersionOr('3.6.18');
 const image = process.env.ETCD_AGENT_TEST_ROOTFS;
+/** Debian 13 cannot have the profile. */
+const isElLike = image === undefined && process.env.ETCD_AGENT_TEST_DEBIAN !== 'trixie';
 
-if (image === undefined) {
+if (isElLike) {
   await hostSuite(emulateEl8, defineTests, { equip: () => elLike({ layers: ['dnf'], checkout: 'no' }) });
+} else if (image === undefined) {
+  await hostSuite(uninstallEtcd, defineTests, { equip: () => distributionOnly });
 } else {
   // npm runs scripts in the checkout's root, and passes the user's directory in INIT_CWD.
   await hostSuite(() => {}, defineTests, { image: resolve(process.env.INIT_CWD ?? '.', image) });
@@ -34,13 +42,14 @@ if (image === undefined) {
 
 function defineTests(lab: Lab): void {
   // An image may have no sudo.
-  const user = image === undefined ? sudoUser : 'root';
+  const user = isElLike ? sudoUser : 'root';
   let world: HostsWorld;
 
   beforeAll(async () => {
     await ssh.createOperatorSshConfig({});
     await lab.onAll(async (host) => {
-      if (image === undefined) await installElBase(host);
+      if (isElLike) await installElBase(host);
+      if (image !== undefined) await removeLibatomic(host);
       await ssh.enableSshd(host);
       await ssh.authoriseOperatorKey(host, user);
       await ssh.addKnownHost(host);
@@ -56,6 +65,24 @@ function defineTests(lab: Lab): void {
     await lab.expect(0, 'apply', '-f', file, '--converge', '--yes', ...install);
     await waitForHealthyCluster(lab);
     world = new HostsWorld(lab, lab.hosts);
+  });
+
+  // The start script ignores a check that cannot run, so only its verdict proves that it did.
+  test("etcd's unit checks the database with the packaged Node.js, although no host has libatomic", async () => {
+    await lab.onAll(expectNoLibatomic);
+    const host = await world.follower();
+    await world.application.waitForWrite(host);
+    await world.round(async () => {
+      // The agent would consume the verdict.
+      const agent = await mainPid(host, 'etcd-agent');
+      await host.sh(`kill -STOP ${agent}`);
+      const library = '/usr/lib/etcd-agent/lib/libatomic.so.1';
+      await host.must('mv', library, `${library}.hidden`);
+      expect(await databaseVerdictOfRestart(host), 'without the bundled libatomic').toBe('');
+      await host.must('mv', `${library}.hidden`, library);
+      expect(await databaseVerdictOfRestart(host)).toContain('"kind":"sound"');
+      await host.sh(`kill -CONT ${agent}`);
+    });
   });
 
   test('a wiped member rejoins with every acknowledged write', async () => {
@@ -121,6 +148,11 @@ async function topology(lab: Lab): Promise<string> {
 async function installElBase(host: LabHost): Promise<void> {
   await publishRpms(host);
   await dnf(host, 'install', 'distribution');
+}
+
+function databaseVerdictOfRestart(host: LabHost): Promise<string> {
+  const verdict = '/run/etcd-agent/database-verdict';
+  return host.sh(`rm -f ${verdict}; systemctl restart etcd; cat ${verdict}`);
 }
 
 /** Checks systemd's messages since the boot, which show a crash, a start timeout or a watchdog kill. */

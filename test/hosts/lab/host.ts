@@ -88,7 +88,7 @@ interface Running {
   readonly firstPid: number;
 }
 
-/** The official Node.js 26 needs libatomic. The images omit it, to prove that the packages do not. */
+/** This machine's Node.js may need libatomic. The images omit it, to prove that the packages use their own. */
 function nodeLibraries(): string[] {
   const loaded = /\/\S+\/libatomic\.so\S*/.exec(readFileSync('/proc/self/maps', 'utf8'));
   return loaded === null ? [] : [loaded[0]];
