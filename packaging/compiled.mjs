@@ -47,6 +47,7 @@ async function starter() {
     platform: 'node',
     target: nodeTarget,
     format: 'cjs',
+    tsconfigRaw: { compilerOptions: { alwaysStrict: true } },
     define: { 'import.meta.dirname': '__dirname' },
   });
   return result.outputFiles[0].contents;

@@ -1,5 +1,5 @@
-import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
@@ -20,6 +20,7 @@ import { installedDocs } from './installed-docs.mjs';
 import { copyrightFile, licencesOf } from './licences.mjs';
 import { manualPage } from './manual.mjs';
 import { packages } from './packages.mjs';
+import { addRunpath } from './runpath.mjs';
 import { scriptsOf } from './scripts.mjs';
 import { topologyPage } from './topology-page.mjs';
 
@@ -58,6 +59,24 @@ describe('licenses', () => {
     );
     expect(text).toContain(' of Node\n .\n and V8\n');
     expect(text).toMatch(/gcc-12\/12\.2\.0-14%2Bdeb12u1\/\n.*\n GCC RUNTIME LIBRARY EXCEPTION\n/s);
+  });
+});
+
+describe("the runtime's runpath", () => {
+  test('a program with the runpath loads a library from ../lib, even with an empty environment', () => {
+    const folder = mkdtempSync(join(work, 'runpath-'));
+    for (const name of ['bin', 'lib']) mkdirSync(join(folder, name));
+    const [libc] = /\/\S+\/libc(\.so\.6|-[\d.]+\.so)/.exec(readFileSync('/proc/self/maps', 'utf8'));
+    copyFileSync(libc, join(folder, 'lib', 'libc.so.6'));
+    const program = join(folder, 'bin', 'cat');
+    writeFileSync(program, addRunpath(readFileSync('/bin/cat')), { mode: 0o755 });
+
+    const maps = execFileSync(program, ['/proc/self/maps'], { env: {}, encoding: 'utf8' });
+    expect(maps).toContain(join(folder, 'lib', 'libc.so.6'));
+  });
+
+  test('a program without the unused string is rejected', () => {
+    expect(() => addRunpath(addRunpath(readFileSync('/bin/cat')))).toThrow('no symbol __gmon_start__');
   });
 });
 

@@ -16,6 +16,7 @@ function run(body: string, command = 'program') {
     outfile,
     bundle: true,
     platform: 'node',
+    tsconfigRaw: {},
   });
   const script = `program() { timeout -s KILL 60 '${process.execPath}' '${outfile}'; }; ${command}`;
   return spawnSync('/bin/sh', ['-c', script], { encoding: 'utf8' });

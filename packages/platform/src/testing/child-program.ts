@@ -76,6 +76,7 @@ function transpiledSources(): string {
     outbase: from,
     format: 'esm',
     target: `node${process.versions.node}`,
+    tsconfigRaw: {},
   });
   writeFileSync(join(to, 'package.json'), '{"type":"module"}');
   sources = to;
