@@ -4,6 +4,7 @@
  * the slot.
  */
 import { createHash } from 'node:crypto';
+import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -11,7 +12,7 @@ import { fileURLToPath } from 'node:url';
 export const checkoutDir = fileURLToPath(import.meta.url).replace(/\/test\/(dist\/)?hosts\/lab\/[^/]+$/, '');
 
 /** Ignored by git. */
-export const cacheDir = join(checkoutDir, '.cache', 'hosts');
+export const cacheDir = resolvedIfPresent(join(checkoutDir, '.cache', 'hosts'));
 
 /** The read-only mount point of the checkout on a host. */
 export const checkoutInHost = '/opt/etcd-agent';
@@ -83,3 +84,8 @@ export const allHostNames = Object.keys(hostAddresses) as HostName[];
 export const fiveHostNames = allHostNames.slice(0, 5);
 /** The runbook's hosts, which most labs have. */
 export const hostNames = fiveHostNames.slice(0, 3);
+
+/** The cleanup finds the lab's mounts by their paths, which the kernel lists without symbolic links. */
+function resolvedIfPresent(path: string): string {
+  return existsSync(path) ? realpathSync(path) : path;
+}
