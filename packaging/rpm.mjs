@@ -102,7 +102,7 @@ function specOf(product, entries, { version, seconds, architecture }) {
 Version: ${version}
 Release: 1
 Summary: ${summary}
-License: Apache-2.0 AND MIT AND BSD-3-Clause AND ISC AND BSD-2-Clause AND (GPL-3.0-or-later WITH GCC-exception-3.1)
+License: Apache-2.0 AND MIT AND BSD-3-Clause AND ISC AND BSD-2-Clause AND GPL-3.0-or-later WITH GCC-exception-3.1
 Group: System Environment/Daemons
 Packager: ${maintainer}
 URL: https://etcd.io/
