@@ -22,6 +22,8 @@ export default {
     },
     coordinator: {
       entry: ['src/main.ts!', 'src/help.ts!'],
+      // For 0.6.0: tests bundle that release with the installed dependencies. Remove the dependency with its support.
+      ignoreDependencies: ['cli-table3'],
       project: ['src/**/*.ts!', '!src/**/{testing,testdata,real-etcd}/**!', '!src/**/*.test.ts!'],
     },
     'packages/page': {

@@ -285,12 +285,12 @@ importers:
       '@etcd-agent/strict-yaml':
         specifier: workspace:*
         version: link:../packages/strict-yaml
-      cli-table3:
-        specifier: ^0.6.5
-        version: 0.6.5
       commander:
         specifier: ^15.1.0
         version: 15.1.0
+      get-east-asian-width:
+        specifier: ^1.7.0
+        version: 1.7.0
       listr2:
         specifier: ^12.1.1
         version: 12.1.1
@@ -303,6 +303,10 @@ importers:
       zod:
         specifier: ^4.7.3
         version: 4.7.3
+    devDependencies:
+      cli-table3:
+        specifier: ^0.6.5
+        version: 0.6.5
 
   packages/etcd:
     dependencies:
@@ -312,12 +316,21 @@ importers:
 
   packages/offsite:
     dependencies:
+      '@rgrove/parse-xml':
+        specifier: ^5.0.0
+        version: 5.0.0
+      '@scure/base':
+        specifier: ^2.5.1
+        version: 2.5.1
       age-encryption:
         specifier: ^0.3.1
         version: 0.3.1
       aws4fetch:
         specifier: ^1.0.20
         version: 1.0.20
+      shlex:
+        specifier: ^3.0.1
+        version: 3.0.1
       zod:
         specifier: ^4.7.3
         version: 4.7.3
@@ -342,6 +355,12 @@ importers:
 
   packages/platform:
     dependencies:
+      '@etcd-agent/etcd':
+        specifier: workspace:*
+        version: link:../etcd
+      '@etcd-agent/protocol':
+        specifier: workspace:*
+        version: link:../protocol
       pino:
         specifier: ^10.4.0
         version: 10.4.0
@@ -354,12 +373,18 @@ importers:
 
   packages/protocol:
     dependencies:
+      shlex:
+        specifier: ^3.0.1
+        version: 3.0.1
       zod:
         specifier: ^4.7.3
         version: 4.7.3
 
   packages/strict-yaml:
     dependencies:
+      '@exodus/bytes':
+        specifier: ^1.16.0
+        version: 1.16.0(@noble/hashes@2.5.1)
       yaml:
         specifier: ^2.9.1
         version: 2.9.1
@@ -642,6 +667,15 @@ packages:
     engines: {node: '>=18'}
     cpu: [x64]
     os: [win32]
+
+  '@exodus/bytes@1.16.0':
+    resolution: {integrity: sha512-IcpW84uEn3N7ETtNZMlxKhfl6Pec8rUNGOTBtWbK1FKhJxIFAptZyVrvVRVBimAJxJCgc3PxepxkdWWG4DVzfA==}
+    engines: {node: ^20.19.0 || ^22.12.0 || >=24.0.0}
+    peerDependencies:
+      '@noble/hashes': ^1.8.0 || ^2.0.0
+    peerDependenciesMeta:
+      '@noble/hashes':
+        optional: true
 
   '@grpc/grpc-js@1.14.7':
     resolution: {integrity: sha512-W4W/fcBMGRVtG6dW2c7cw2mnpS3hvbBd+oQXjh2iYFTZDk1JJmcNqkM5KSaPubQpamlUUurrlb7G1s9NJeERmQ==}
@@ -1090,6 +1124,10 @@ packages:
 
   '@protobufjs/utf8@1.1.2':
     resolution: {integrity: sha512-b1UQwcEZ4yCnMCD8DAL1VlbvBJE9/IX4FTIp7BG1xYpf29SLazLSrqUkj4w7Y5y7cCVP6E5tcqqcI0xemPkHug==}
+
+  '@rgrove/parse-xml@5.0.0':
+    resolution: {integrity: sha512-SgHFyisNAkS2ZbM8SCriUm1N0bxLiz0POKvpDeAtrnLrXaYG1PawNwu1rSjmE/vcVHbZzYWNgVP6xkep6R4uXg==}
+    engines: {node: '>=22.12.0'}
 
   '@rolldown/binding-android-arm-eabi@1.6.0':
     resolution: {integrity: sha512-YMjMgmqf/nk+tzo2uKPmggduG4Ep9PU55Q9neFpo1b22ptLEl0+Ojww4pPh9uFaI7En7ylfX/RUh9WU6RBGq6w==}
@@ -1790,6 +1828,9 @@ packages:
     resolution: {integrity: sha512-b3rppTKm9T+PsVCBEOUR46GWI7fdOs00VKZ1+9c1EWDaDMvjQc6tUwuFyIprgGgTcWoVHSKrU8H31ZHA2e0RHA==}
     engines: {node: '>=10'}
 
+  shlex@3.0.1:
+    resolution: {integrity: sha512-5ZM9M0xaWThR0cJDJKfNSKKbrACHjND55F25yS8HLl1FsQcyVy5oAxcaBLLaV/vHUtWpzd+PZlzGfxYLibVLZg==}
+
   signal-exit@4.1.0:
     resolution: {integrity: sha512-bzyZ1e88w9O1iNJbKnOlvYTrWPDl46O1bG0D3XInv+9tkPrxrN8jUUTiFlDkkmKWgn1M6CfIA13SuGqOa9Korw==}
     engines: {node: '>=14'}
@@ -2163,6 +2204,10 @@ snapshots:
   '@esbuild/win32-x64@0.28.2':
     optional: true
 
+  '@exodus/bytes@1.16.0(@noble/hashes@2.5.1)':
+    optionalDependencies:
+      '@noble/hashes': 2.5.1
+
   '@grpc/grpc-js@1.14.7(patch_hash=5c8886c3f6096bc8f90d846d0325d671dc59e5c84307c33f73864cc4daa7a10f)':
     dependencies:
       '@grpc/proto-loader': 0.8.1
@@ -2423,6 +2468,8 @@ snapshots:
   '@protobufjs/pool@1.1.0': {}
 
   '@protobufjs/utf8@1.1.2': {}
+
+  '@rgrove/parse-xml@5.0.0': {}
 
   '@rolldown/binding-android-arm-eabi@1.6.0':
     optional: true
@@ -3042,6 +3089,8 @@ snapshots:
       '@rolldown/binding-win32-x64-msvc': 1.6.0
 
   safe-stable-stringify@2.5.0: {}
+
+  shlex@3.0.1: {}
 
   signal-exit@4.1.0: {}
 

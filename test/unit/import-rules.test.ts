@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
-import { join, relative, resolve } from 'node:path';
+import { basename, join, relative, resolve } from 'node:path';
 import { parseSync } from 'oxc-parser';
 import { expect, it } from 'vitest';
 
@@ -152,16 +152,18 @@ const rules: readonly ImportRule[] = [
     of: (path) => layerOf(path) !== -1 && !isTest(path) && !path.includes('/operations/runner/'),
     violation: mentions(/nothing (was|has been) changed/i),
   },
-  ...['protocol', 'pki', 'etcd', 'platform', 'strict-yaml', 'offsite'].map((name) => ({
-    name: `packages/${name} imports no other workspace package`,
-    of: inFolder(`packages/${name}`),
-    violation: (source: Source) => imports(source, (from) => from.startsWith('@etcd-agent/')),
-  })),
+  {
+    name: 'a library imports no program',
+    of: (path) => inFolder('packages')(path) && !path.startsWith('packages/page/'),
+    violation: (source) => imports(source, (from) => /^@etcd-agent\/(agent|coordinator)/.test(from)),
+  },
   ...['protocol', 'pki', 'etcd', 'offsite/src/formats'].map((name) => ({
     name: `packages/${name} does no host I/O`,
     of: inFolder(`packages/${name}`),
     violation: (source: Source) =>
-      imports(source, (from) => /^node:(fs|net|tls|child_process|http|https|os|process)/.test(from)),
+      imports(source, (from) =>
+        /^node:(fs|net|tls|child_process|http|https|os|process)|^@etcd-agent\/(platform|offsite$)/.test(from),
+      ),
   })),
   {
     name: 'the page imports its own files, Preact and the types of the coordinator',
@@ -194,7 +196,7 @@ const rules: readonly ImportRule[] = [
     of: () => true,
     violation: (source) =>
       imports(source, (from) =>
-        /^@etcd-agent\/(?!offsite\/formats$|protocol\/(shell-quote|durations)$|platform\/exit$)[^/]+\//.test(
+        /^@etcd-agent\/(?!offsite\/formats$|protocol\/(shell-quote|durations)$|platform\/exit$|etcd\/env-file$)[^/]+\//.test(
           from,
         ),
       ) ??
@@ -324,6 +326,16 @@ it('sibling folders have no import cycles', async () => {
   expect(cycles(folderGraph(planted))).toEqual(['agent/src/a > agent/src/b > agent/src/a']);
 });
 
+it('packages have no import cycles', async () => {
+  const product = (await sourcesOnce()).filter(({ path }) => !isTest(path));
+  expect(cycles(packageGraph(product))).toEqual([]);
+  const planted = [
+    sourceOf('packages/pki/src/a.ts', `import type { B } from '@etcd-agent/etcd/env-file';`),
+    sourceOf('packages/etcd/src/b.ts', `import { a } from '@etcd-agent/pki';`),
+  ];
+  expect(cycles(packageGraph(planted))).toEqual(['pki > etcd > pki']);
+});
+
 it.each(rules.map(({ name }) => name))('the import rule applies to at least one file: %s', async (name) => {
   const rule = rules.find((each) => each.name === name)!;
   expect((await sourcesOnce()).filter(({ path }) => rule.of(path)).length).toBeGreaterThan(0);
@@ -331,7 +343,8 @@ it.each(rules.map(({ name }) => name))('the import rule applies to at least one 
 
 it('the import check detects deliberate violations, and allows type-only imports in planning code', () => {
   const planted: [path: string, text: string][] = [
-    ['packages/protocol/src/x.ts', `import { a } from '@etcd-agent/pki';`],
+    ['packages/protocol/src/x.ts', `import { a } from '@etcd-agent/platform';`],
+    ['packages/platform/src/x.ts', `import { a } from '@etcd-agent/agent';`],
     ['packages/protocol/src/x.ts', `import { a } from 'node:fs';`],
     ['packages/etcd/src/x.ts', `import { a } from 'node:net';`],
     ['agent/src/x.ts', `import { a } from '@etcd-agent/coordinator';`],
@@ -400,6 +413,15 @@ function violations(sources: readonly Source[]): string[] {
 }
 
 type Graph = ReadonlyMap<string, readonly string[]>;
+
+function packageGraph(sources: readonly Source[]): Graph {
+  const graph = new Map<string, string[]>();
+  for (const source of sources)
+    for (const { from } of source.imports)
+      if (from.startsWith('@etcd-agent/'))
+        graph.getOrInsert(basename(packageOf(source.path)), []).push(from.split('/')[1]!);
+  return graph;
+}
 
 /** Imports between sibling folders, at every depth. A folder includes its subfolders. */
 function folderGraph(sources: readonly Source[]): Graph {
