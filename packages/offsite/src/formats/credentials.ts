@@ -80,9 +80,9 @@ function readProfiles(text: string, invalid: (problem: string) => Error): Map<st
     if (name === undefined || value === undefined) throw invalid(`has no KEY = VALUE on line ${index + 1}`);
     const key = name.toLowerCase();
     if (!Object.values(keys).includes(key)) continue;
-    const values = profiles.get(profile) ?? new Map<string, string>();
+    const values = profiles.getOrInsert(profile, new Map());
     if (values.has(key)) throw invalid(`repeats ${key} on line ${index + 1}`);
-    profiles.set(profile, values.set(key, key === keys.command ? value.trim() : unquote(value.trim())));
+    values.set(key, key === keys.command ? value.trim() : unquote(value.trim()));
   }
   return profiles;
 }

@@ -1,9 +1,11 @@
-/** Splits a command at spaces outside quotes, and expands nothing. Returns undefined if it is malformed or empty. */
+import { split } from 'shlex';
+
+/** Splits a command into words as a shell does, but expands nothing. Returns undefined if it is malformed or empty. */
 export function splitCommandLine(commandLine: string): string[] | undefined {
-  const quoted = /"([^"]*)"|'([^']*)'/g;
-  if (commandLine.includes('\0') || /["']/.test(commandLine.replace(quoted, ''))) return undefined;
-  const words = commandLine
-    .match(/(?:"[^"]*"|'[^']*'|[^\s"'])+/g)
-    ?.map((word) => word.replace(quoted, '$1$2'));
-  return words?.[0] ? words : undefined;
+  try {
+    const words = split(commandLine);
+    return words[0] && !words.some((word) => word.includes('\0')) ? words : undefined;
+  } catch {
+    return undefined;
+  }
 }

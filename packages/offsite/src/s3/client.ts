@@ -12,7 +12,7 @@ import { isOffsiteError, OffsiteError } from '../formats/offsite-error.js';
 import { HttpRouteAgent } from './connection.js';
 import { type HttpResponse, type HttpTimeouts, readUpTo, sendHttpRequest } from './http-request.js';
 import { notS3EndpointAdvice, responseError } from './response-error.js';
-import { isXmlDocument } from './xml.js';
+import { parseXmlRoot } from './xml.js';
 
 export interface S3ClientOptions extends HttpTimeouts {
   readonly connectMs: number;
@@ -87,7 +87,7 @@ export class S3Client {
         const bytes = await readUpTo(body, responseBytesMax);
         const text = bytes.length > responseBytesMax ? undefined : bytes.toString();
         // Completing a multipart upload can fail after the server has sent the status 200.
-        if (text && isXmlDocument(text, 'Error'))
+        if (text?.includes('<Error') && parseXmlRoot(text)?.name === 'Error')
           throw this.#errorOf(request, { status, headers, text }, keys);
         const result = text === undefined ? undefined : parse(text, headers);
         if (result !== undefined) return result;

@@ -1,4 +1,10 @@
-/** Opens connections to the endpoint: directly or through an HTTP proxy's CONNECT tunnel, with or without TLS. */
+/**
+ * Opens connections to the endpoint: directly or through an HTTP proxy's CONNECT tunnel, with or without TLS.
+ *
+ * The `proxyEnv` option of Node.js 26.15 cannot replace this. It has no timeout for the TLS handshake in a tunnel: with
+ * `timeout: 300`, a request to a frozen server still waited after 2 s, and `destroy()` left its socket open. It also
+ * sends requests for http:// endpoints without CONNECT, which is the only method that the manual requires of a proxy.
+ */
 import { once } from 'node:events';
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { connect, isIP, type Socket } from 'node:net';

@@ -1,8 +1,9 @@
 /** Paginated listings. A listing is either complete or an error, because retention decides what to delete from it. */
 import type { IncomingHttpHeaders } from 'node:http';
+import type { XmlElement } from '@rgrove/parse-xml';
 import { OffsiteError } from '../formats/offsite-error.js';
 import type { S3Client, S3Request } from './client.js';
-import { hasBalancedTags, isXmlDocument, xmlElements, xmlElementText } from './xml.js';
+import { childElements, childText, parseXmlRoot } from './xml.js';
 
 export interface StoredObject {
   readonly key: string;
@@ -29,9 +30,9 @@ interface Listing<T> {
   readonly request: S3Request;
   readonly root: string;
   readonly entry: string;
-  readonly parse: (xml: string, serverNowMs: number) => T | undefined;
+  readonly parse: (xml: XmlElement, serverNowMs: number) => T | undefined;
   /** Returns the query that continues a truncated page. */
-  readonly next: (xml: string, last: T | undefined) => Query | undefined;
+  readonly next: (xml: XmlElement, last: T | undefined) => Query | undefined;
 }
 
 /** Narrows a listing to save requests. The result may still include objects outside these bounds. */
@@ -60,15 +61,15 @@ export function objectPages(
     root: 'ListBucketResult',
     entry: 'Contents',
     next(xml, last) {
-      const token = xmlElementText(xml, 'NextContinuationToken');
+      const token = childText(xml, 'NextContinuationToken');
       if (token) return { ...query, 'continuation-token': token };
       // Some servers implement only the first version of this request, and have ignored `start-after` too.
       return last && { prefix, marker: startAfter && startAfter > last.key ? startAfter : last.key };
     },
     parse(xml) {
-      const key = xmlElementText(xml, 'Key');
-      const sizeBytes = Number(xmlElementText(xml, 'Size'));
-      const modifiedAt: string | null = new Date(xmlElementText(xml, 'LastModified') ?? '').toJSON();
+      const key = childText(xml, 'Key');
+      const sizeBytes = Number(childText(xml, 'Size'));
+      const modifiedAt: string | null = new Date(childText(xml, 'LastModified') ?? '').toJSON();
       return key && modifiedAt && sizeBytes >= 0 ? { key, sizeBytes, modifiedAt } : undefined;
     },
   });
@@ -81,8 +82,8 @@ export function listUnfinishedUploads(client: S3Client, prefix: string): Promise
     root: 'ListMultipartUploadsResult',
     entry: 'Upload',
     next(xml) {
-      const key = xmlElementText(xml, 'NextKeyMarker');
-      const uploadId = xmlElementText(xml, 'NextUploadIdMarker');
+      const key = childText(xml, 'NextKeyMarker');
+      const uploadId = childText(xml, 'NextUploadIdMarker');
       return {
         ...query,
         ...(key && { 'key-marker': key }),
@@ -90,9 +91,9 @@ export function listUnfinishedUploads(client: S3Client, prefix: string): Promise
       };
     },
     parse(xml, serverNowMs) {
-      const key = xmlElementText(xml, 'Key');
-      const uploadId = xmlElementText(xml, 'UploadId');
-      const startedMs = Date.parse(xmlElementText(xml, 'Initiated') ?? '');
+      const key = childText(xml, 'Key');
+      const uploadId = childText(xml, 'UploadId');
+      const startedMs = Date.parse(childText(xml, 'Initiated') ?? '');
       const ageMs = startedMs > 0 ? Math.max(0, serverNowMs - startedMs) : undefined;
       return key && uploadId ? { key, uploadId, ageMs } : undefined;
     },
@@ -126,14 +127,17 @@ async function* pagesOf<T extends { key: string }>(
   const { request } = listing;
   const visited = new Set<string>();
   const parsePage = (
-    xml: string,
+    text: string,
     { date = '' }: IncomingHttpHeaders,
   ): { entries: T[]; next?: Query } | undefined => {
-    if (!isXmlDocument(xml, listing.root) || !isWellFormed(xml, listing.entry)) return undefined;
+    const xml = parseXmlRoot(text);
+    if (xml?.name !== listing.root) return undefined;
     const serverNowMs = Date.parse(date) || Date.now();
-    const entries = xmlElements(xml, listing.entry).map((element) => listing.parse(element, serverNowMs));
+    const entries = childElements(xml, listing.entry).map((element) => listing.parse(element, serverNowMs));
     if (!entries.every((entry) => entry !== undefined)) return undefined;
-    if (xmlElementText(xml, 'IsTruncated') !== 'true') return { entries };
+    const isTruncated = childText(xml, 'IsTruncated') ?? 'false';
+    if (/^[Ff]alse$/.test(isTruncated)) return { entries };
+    if (isTruncated !== 'true') return undefined;
     const next = listing.next(xml, entries.at(-1));
     const isStuck = next === undefined || visited.has(JSON.stringify(next)) || visited.size >= pagesMax;
     return isStuck ? undefined : { entries, next };
@@ -144,14 +148,4 @@ async function* pagesOf<T extends { key: string }>(
     yield page.entries.filter(({ key }) => key.startsWith(request.subject));
     query = page.next;
   }
-}
-
-/** Rejects the damage that would make a page look shorter than it is, or like the last one. */
-function isWellFormed(xml: string, entry: string): boolean {
-  return (
-    hasBalancedTags(xml, entry) &&
-    hasBalancedTags(xml, 'IsTruncated') &&
-    xmlElements(xml, entry).every((element) => xmlElements(element, 'Key').length === 1) &&
-    /^(true|[Ff]alse)$/.test(xmlElementText(xml, 'IsTruncated') ?? 'false')
-  );
 }

@@ -2,7 +2,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Credentials } from '../formats/credentials.js';
 import { OffsiteError, type OffsiteErrorKind } from '../formats/offsite-error.js';
-import { xmlElementText } from './xml.js';
+import { childElements, childText, parseXmlRoot } from './xml.js';
 
 export interface ErrorResponse {
   readonly status: number;
@@ -35,8 +35,11 @@ export function responseError(
   facts: S3RequestContext,
 ): OffsiteError {
   const quote = (value: string | undefined) => printable(value ?? '', facts.credentials);
-  const code = quote(xmlElementText(text, 'Code'));
-  const detail = quote(xmlElementText(text, 'Message'));
+  const root = parseXmlRoot(text);
+  // Some servers nest the error in an <ErrorResponse>.
+  const body = root && (childElements(root, 'Error')[0] ?? root);
+  const code = quote(childText(body, 'Code'));
+  const detail = quote(childText(body, 'Message'));
   const message = `HTTP ${status}${code && ` ${code}`}${detail && ` (${detail})`}`;
   const error = (kind: OffsiteErrorKind, likelyCause: string, retryable?: boolean) =>
     new OffsiteError(kind, message, likelyCause, retryable);
@@ -44,7 +47,7 @@ export function responseError(
   const skewMs = facts.nowMs - Date.parse(headers.date ?? '');
   if (code === 'RequestTimeTooSkewed' || (status === 403 && Math.abs(skewMs) > skewMsMax))
     return error('clockSkew', `${describeSkew(skewMs)} Synchronize both clocks with NTP.`);
-  const region = quote(headers['x-amz-bucket-region']?.toString() ?? xmlElementText(text, 'Region'));
+  const region = quote(headers['x-amz-bucket-region']?.toString() ?? childText(body, 'Region'));
   const isOtherRegion = region !== '' && region !== facts.region;
   if (/^(PermanentRedirect|InvalidRegion|IllegalLocation)/.test(code) || (isOtherRegion && status <= 400))
     return error(

@@ -1,7 +1,7 @@
 /** Uploads objects. Each part of a multipart upload is kept in memory, so that it can be signed and retried. */
 import { ByteReader, type ByteSource } from '../byte-reader.js';
 import type { S3Client, S3Request } from './client.js';
-import { escapeXml, isXmlDocument, xmlElementText } from './xml.js';
+import { childText, escapeXml, parseXmlRoot } from './xml.js';
 
 const mebibyte = 1024 * 1024;
 const partBytesMin = 8 * mebibyte;
@@ -41,11 +41,11 @@ export async function uploadObject(
       return await putObject(client, key, first).then(() => first.length);
     uploadId = await client.call(
       { ...post, query: { uploads: '' } },
-      (xml) => xmlElementText(xml, 'UploadId') || undefined,
+      (xml) => childText(parseXmlRoot(xml), 'UploadId') || undefined,
     );
     const { etags, storedBytes } = await sendParts(client, { key, uploadId, first, reader, concurrency });
     await client.call({ ...post, query: { uploadId }, ...completion(etags) }, (xml) =>
-      isXmlDocument(xml, 'CompleteMultipartUploadResult') ? true : undefined,
+      parseXmlRoot(xml)?.name === 'CompleteMultipartUploadResult' ? true : undefined,
     );
     return storedBytes;
   } catch (error) {

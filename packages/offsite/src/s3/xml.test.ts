@@ -2,17 +2,27 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { S3Client } from './client.js';
 import { listObjects } from './listing.js';
-import { escapeXml, xmlElementText } from './xml.js';
+import { childText, escapeXml, parseXmlRoot } from './xml.js';
 
 const seeded = { seed: 1, numRuns: 1_000 };
 const fragment = fc.constantFrom(...'<Key> </Key> & &amp; &# &#x ; 0 9 999999 fffff d800 lt é'.split(' '));
+const keyOf = (markup: string) => childText(parseXmlRoot(`<Contents><Key>${markup}</Key></Contents>`), 'Key');
 
 test('any text survives escaping, and malformed markup never expands', async () => {
   const property = fc.property(fc.string({ unit: fragment }), (text) => {
-    expect(xmlElementText(`<Key>${escapeXml(text)}</Key>`, 'Key')).toBe(text);
-    expect(xmlElementText(`<Key>${text}</Key>`, 'Key')!.length).toBeLessThanOrEqual(text.length);
+    expect(keyOf(escapeXml(text))).toBe(text);
+    expect(keyOf(text)?.length ?? 0).toBeLessThanOrEqual(text.length);
   });
   await fc.assert(property, seeded);
+});
+
+test('a document that uses a custom entity is rejected', () => {
+  expect(parseXmlRoot('<!DOCTYPE Key [<!ENTITY name "value">]><Key>&name;</Key>')).toBeUndefined();
+});
+
+test('a control character in a key and spaces before the declaration are accepted', () => {
+  expect(keyOf('a&#x1b;&#x01;&#xA;&#x0d;&#x22;')).toBe('a\ufffd\ufffd\n\r"');
+  expect(parseXmlRoot('  <?xml version="1.0"?>\n <Result/>')?.name).toBe('Result');
 });
 
 test('a listing with a damaged page is an error, or has as many objects as the bucket', async () => {

@@ -1,36 +1,28 @@
-/** Extracts elements from S3's flat XML responses in linear time. It never expands a DTD or a custom entity. */
-const entities: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
+/** Reads S3's XML responses. The parser never expands a DTD or a custom entity. */
+import { parseXml, XmlElement } from '@rgrove/parse-xml';
 
-/** Returns the raw content of each `<name>` element. */
-export function xmlElements(xml: string, name: string): string[] {
-  const open = `<${name}>`;
-  const close = `</${name}>`;
-  const found: string[] = [];
-  for (let start = xml.indexOf(open); start !== -1;) {
-    const end = xml.indexOf(close, start);
-    if (end === -1) break;
-    found.push(xml.slice(start + open.length, end));
-    start = xml.indexOf(open, end);
+/** S3 writes the control characters in a key as references that XML forbids. A stray object must not fail a listing. */
+const forbiddenReference = /&#x(?!0?[9ad];)[01]?[\da-f];/gi;
+
+/** Returns the root element, or undefined unless `text` is a well-formed document. */
+export function parseXmlRoot(text: string): XmlElement | undefined {
+  try {
+    // A server may send spaces to keep the connection open while it completes an upload.
+    return parseXml(text.trimStart().replace(forbiddenReference, '\ufffd')).root ?? undefined;
+  } catch {
+    return undefined;
   }
-  return found;
 }
 
-/** Returns the decoded text of the first `<name>` element. */
-export function xmlElementText(xml: string, name: string): string | undefined {
-  return xmlElements(xml, name)[0]?.replace(
-    /&(amp|lt|gt|quot|apos|#\d{1,6}|#x[0-9a-fA-F]{1,5});/g,
-    (_, entity: string) => entities[entity] ?? String.fromCodePoint(Number(`0${entity.slice(1)}`)),
-  );
+export function childElements(parent: XmlElement, name: string): XmlElement[] {
+  return parent.children
+    .filter((child) => child instanceof XmlElement)
+    .filter((child) => child.name === name);
 }
 
-/** Whether `xml` is a complete document with this root element. */
-export function isXmlDocument(xml: string, root: string): boolean {
-  return new RegExp(`</${root}>|<${root}(?: [^<>]{0,200})?/>`).test(xml.trimEnd().slice(-300));
-}
-
-/** Whether `name` has as many opening tags as closing tags. Otherwise `xmlElements` would omit an element. */
-export function hasBalancedTags(xml: string, name: string): boolean {
-  return xml.split(`<${name}>`).length === xml.split(`</${name}>`).length;
+/** Returns the text of the first child with this name. */
+export function childText(parent: XmlElement | undefined, name: string): string | undefined {
+  return parent && childElements(parent, name)[0]?.text;
 }
 
 export function escapeXml(text: string): string {
