@@ -1,16 +1,12 @@
-import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { renderTable } from './table.js';
 
-test('a table has the same layout with and without non-ASCII characters', async () => {
-  const cell = fc.stringMatching(/^[ -~]{0,12}$/);
-  await fc.assert(
-    fc.property(fc.array(fc.tuple(cell, cell, cell), { maxLength: 5 }), (rows) => {
-      expect(renderTable(['A', 'NAME', 'É'], rows).replace('É', 'E')).toBe(
-        renderTable(['A', 'NAME', 'E'], rows),
-      );
-    }),
-  );
+test('columns are aligned, and an empty cell is a dash', () => {
+  expect(renderTable(['NAME', 'ROLE', 'N'], [['etcd10', '', '1']])).toBe('NAME    ROLE  N\netcd10  -     1');
+});
+
+test('a combining mark takes no column', () => {
+  expect(renderTable(['KEY', 'N'], [['e\u0301', '1']])).toBe('KEY  N\ne\u0301    1');
 });
 
 test('a wide character takes two columns', () => {

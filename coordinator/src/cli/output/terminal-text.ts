@@ -1,4 +1,8 @@
-/** Prepares untrusted text for a terminal. This module has no side effects. */
+/**
+ * Prepares untrusted text for a terminal. This module has no side effects. It uses the width table of string-width 9,
+ * because that library, which wrap-ansi also loads, would add 50 ms and 4 MiB to the start of `status`.
+ */
+import { eastAsianWidth } from 'get-east-asian-width';
 
 /** Replaces control characters, which can move the cursor, and format characters, which can reorder or hide text. */
 export function sanitizeForTerminal(text: string): string {
@@ -23,13 +27,19 @@ export function wrapToWidth(text: string, columns: number): string[] {
   }
 }
 
-const doubleWidth = /[\p{sc=Han}\p{sc=Hangul}\p{Emoji_Presentation}\u3000-\u30ff\uff01-\uff60]/u;
+/** Returns the number of terminal columns that sanitized text takes. */
+export function displayWidth(text: string): number {
+  let width = 0;
+  for (const character of text.replace(/[\p{Mn}\p{Me}]/gu, ''))
+    width += eastAsianWidth(character.codePointAt(0)!);
+  return width;
+}
 
 function prefixOf(text: string, columns: number): string {
   let width = 0;
   let length = 0;
   for (const character of text) {
-    width += doubleWidth.test(character) ? 2 : 1;
+    width += displayWidth(character);
     if (width > columns) break;
     length += character.length;
   }
