@@ -1,3 +1,4 @@
+export { shellQuote as shellWord } from '@etcd-agent/protocol/shell-quote';
 export { fallBackTo, ignoreErrors } from './errors/ignore-errors.js';
 export { allocatePage, collectGarbage, trackGarbageBytes } from './files/buffers.js';
 export { FileError, missingAsUndefined, oldestPendingPath } from './files/file-error.js';
@@ -149,7 +150,6 @@ export {
   type WalMark,
   walChecksumMatches,
 } from './services/wal-mark.js';
-export { shellWord } from './shell-word.js';
 export { openProcessServices } from './supervisor/services-process.js';
 export { findSupervisedProcess } from './supervisor/supervision-record.js';
 export { type DependentUnit, type DependentUnits, dependentUnits } from './systemd/dependent-units.js';

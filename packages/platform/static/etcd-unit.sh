@@ -39,7 +39,7 @@ check_database() (
 )
 
 # Reads a PID and prints that process's result. A complete line ends the process, so that a hang in its exit cannot delay
-# the start. An older program prints no newline, and its result ends with its exit.
+# the start.
 read_result() {
     read -r pid || return
     IFS= read -r line && kill -KILL "$pid"

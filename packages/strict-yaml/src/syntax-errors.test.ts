@@ -40,6 +40,10 @@ describe('file decoding', () => {
       expect(decodeText(bytes)).toEqual({ kind: 'text', text: good });
   });
 
+  it('accepts a replacement character that an earlier conversion left in a valid file', () => {
+    expect(decodeText(Buffer.from('# M\ufffdller'))).toEqual({ kind: 'text', text: '# M\ufffdller' });
+  });
+
   it('accepts CRLF and CR line endings', () => {
     for (const end of ['\r\n', '\r'])
       expect(parseOrProblems(good.replaceAll('\n', end))).toEqual(parseOrProblems(good));

@@ -61,7 +61,7 @@ test.each([
   expect([...etcd.leases.keys()]).toEqual([99n]);
 });
 
-test("an older agent's lock of 30 minutes is respected", async () => {
+test("a lock with a longer lease than the caller's is respected", async () => {
   const { admin } = await setUp();
   await admin.lock('lock', 'a', 30 * 60);
   expect(await admin.lock('lock', 'b', 30)).toEqual({ kind: 'busy', owner: 'a' });

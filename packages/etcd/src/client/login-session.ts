@@ -80,9 +80,8 @@ export class LoginSession implements Authorizer {
     private readonly user: string,
     private readonly authenticate: (endpoint: string) => Promise<string>,
   ) {
-    this.#members = grants.get(user) ?? new Map<string, Grant>();
-    this.#grant = this.#members.get(endpoint) ?? {};
-    grants.set(user, this.#members.set(endpoint, this.#grant));
+    this.#members = grants.getOrInsert(user, new Map());
+    this.#grant = this.#members.getOrInsert(endpoint, {});
   }
 
   async call<T>(send: (token: string | undefined) => Promise<T>): Promise<T> {

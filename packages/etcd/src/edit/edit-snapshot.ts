@@ -52,8 +52,8 @@ async function editKeys(readAt: ReadAt, edits: readonly KeyEdit[]): Promise<Bolt
   const revision = (await currentRevision(readAt)) + 1n;
   const stored = await storedRecords(file, edits);
   const entries = edits
-    .filter(({ kind, key }) => kind === 'put' || stored.has(hex(key)))
-    .map((edit, index) => encodeEdit(edit, stored.get(hex(edit.key)), revision, index));
+    .filter(({ kind, key }) => kind === 'put' || stored.has(key.toHex()))
+    .map((edit, index) => encodeEdit(edit, stored.get(edit.key.toHex()), revision, index));
   return appendBoltEntries(readAt, 'key', entries);
 }
 
@@ -69,11 +69,11 @@ async function storedRecords(
   file: BoltFile,
   edits: readonly KeyEdit[],
 ): Promise<Map<string, ProtobufMessage>> {
-  const keys = new Set(edits.map(({ key }) => hex(key)));
+  const keys = new Set(edits.map(({ key }) => key.toHex()));
   const records = new Map<string, ProtobufMessage>();
   for await (const entry of file.entries((await file.bucket('key'))!)) {
     const record = new ProtobufMessage(entry.value);
-    const key = hex(record.bytes(1));
+    const key = record.bytes(1).toHex();
     if (!keys.has(key)) continue;
     if (entry.key.length === revisionBytes) records.set(key, record);
     else records.delete(key);
@@ -108,8 +108,4 @@ async function withChecksum(readAt: ReadAt, database: BoltOverlay): Promise<Edit
     patches: [...database.patches, { offset: database.bytes, data: checksum }],
     sha256: hash.update(checksum).digest('hex'),
   };
-}
-
-function hex(key: Uint8Array): string {
-  return Buffer.from(key).toString('hex');
 }

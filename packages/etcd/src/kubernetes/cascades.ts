@@ -79,7 +79,7 @@ export class DeletionCascades {
       // These have no span, because they may have been deleted on purpose.
       if (cascadeTargetAt(origin.path)!.kind === 'crd') this.addPresumedDependents(origin, members);
     }
-    this.spans = indexBy(spans, ({ key }) => [key]);
+    this.spans = Map.groupBy(spans, ({ key }) => key);
   }
 
   /** Returns the removal of the Namespace or CRD that caused a change. */

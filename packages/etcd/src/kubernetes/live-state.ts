@@ -148,8 +148,7 @@ async function readEncryptionKeys(
   const found = new Map<string, Set<string>>();
   const searched = new Set<string>();
   for (const { resourcePrefix, encryptionKey } of selected) {
-    const used = found.get(resourcePrefix) ?? new Set<string>();
-    found.set(resourcePrefix, used);
+    const used = found.getOrInsert(resourcePrefix, new Set());
     if (used.has(encryptionKey) || searched.has(resourcePrefix + encryptionKey)) continue;
     searched.add(resourcePrefix + encryptionKey);
     for await (const { value } of reader.entries(resourcePrefix))

@@ -7,7 +7,6 @@ import { type Family, findFamilies } from './deletions/families.js';
 import { findNamed, type NameSearch } from './deletions/find-named.js';
 import { type Deletion, groupDeletions } from './deletions/group-deletions.js';
 import { type DeletedObject, selectDeleted } from './deletions/select-deleted.js';
-import { indexBy } from './index-by.js';
 import {
   cascadeTargetAt,
   isRoutineChange,
@@ -88,7 +87,7 @@ export class LogFilter {
     await scanRecordsBackward(readAt, take, unread.until);
     if (this.unread === undefined) this.cascades = new DeletionCascades(removals, this.isApart);
     this.families = findFamilies(removals, this.isApart);
-    this.byKey = indexBy(this.families.keys(), ({ path }) => [path.key]);
+    this.byKey = Map.groupBy(this.families.keys(), ({ path }) => path.key);
   }
 
   /** A prefix that names the resource selects its routine changes too. */

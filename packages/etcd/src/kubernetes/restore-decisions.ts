@@ -182,7 +182,10 @@ function withoutOrphans(
     ...[...live.values()].filter((each) => !isTerminating(each)),
   ];
   const uids = new Set(present.map(({ content }) => content?.uid));
-  const opaque = indexBy(present, ({ content, name }) => (content ? [] : [name]));
+  const opaque = Map.groupBy(
+    present.filter(({ content }) => !content),
+    ({ name }) => name,
+  );
   // A resource is the plural of its kind, which can change the last letter.
   const mayBeOpaque = ({ kind, name }: OwnerReference): boolean =>
     opaque.get(name)?.some((each) => formatObjectKind(each).includes(kind.toLowerCase().slice(0, -1))) ===

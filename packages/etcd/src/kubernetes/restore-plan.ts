@@ -1,6 +1,5 @@
 /** Plans the restore of the selected objects, and describes what it cannot bring back. Its descriptions are escaped. */
 
-import { indexBy } from './index-by.js';
 import {
   type CascadeTarget,
   cascadeTargetKey,
@@ -76,7 +75,7 @@ export function planRestore(
     replaceable: decisions.filter(({ isReplaceable }) => isReplaceable).map(describe),
     blocked: decisions.filter(({ isBlocked }) => isBlocked).map(describe),
     rewrites: keysSharingRevision(kept),
-    risks: [...indexBy(restored, (object) => risksOf(object, live)).keys()].map((risk) =>
+    risks: [...new Set(restored.flatMap((object) => risksOf(object, live)))].map((risk) =>
       printableText(risk),
     ),
   };
@@ -87,7 +86,7 @@ export function keysSharingRevision(
   objects: readonly (ObjectPath & { readonly modRevision?: string })[],
 ): string[] {
   return [
-    ...indexBy(objects, ({ resourcePrefix, modRevision = '' }) => [resourcePrefix + modRevision]).values(),
+    ...Map.groupBy(objects, ({ resourcePrefix, modRevision = '' }) => resourcePrefix + modRevision).values(),
   ]
     .filter(({ length }) => length > 1)
     .flatMap((sharing) => sharing.map(({ key }) => key));

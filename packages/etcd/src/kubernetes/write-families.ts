@@ -52,7 +52,7 @@ function connectedFamilies(decisions: readonly RestoreDecision[]): RestoreDecisi
       for (const relative of links.get(member)?.flat() ?? []) family.add(relative);
     }
   }
-  return [...indexBy(decisions, (each) => [founders.get(each)]).values()];
+  return [...Map.groupBy(decisions, (each) => founders.get(each)).values()];
 }
 
 /**
@@ -69,9 +69,10 @@ function* ownershipLinks(decisions: readonly RestoreDecision[]): Generator<Resto
   const custom = indexBy(decisions, ({ object }) =>
     namespaceAndCrdOf(object).some(({ kind }) => kind === 'crd') ? [object.namespace] : [],
   );
-  for (const [namespace, opaque] of indexBy(decisions.filter(mayHideOwner), ({ object }) => [
-    object.namespace,
-  ])) {
+  for (const [namespace, opaque] of Map.groupBy(
+    decisions.filter(mayHideOwner),
+    ({ object }) => object.namespace,
+  )) {
     const [owner, ...otherOwners] = [namespace, ''].flatMap((scope) => custom.get(scope) ?? []);
     if (owner !== undefined) for (const each of [...otherOwners, ...opaque]) yield [owner, each];
   }

@@ -8,7 +8,6 @@
  * - A webhook or an APIService without its backend fails requests, including those that would start the backend.
  */
 
-import { indexBy } from './index-by.js';
 import { cascadeTargetAt, resourceNames } from './key-layout.js';
 import { isRestored, type RestoreDecision } from './restore-decisions.js';
 import { familyGroups, firstResources, type WriteGroup } from './write-families.js';
@@ -107,7 +106,7 @@ function dependentsFirst(stages: Stages, generationOf: GenerationOf): WriteGroup
   const sorted = [...stages.outsideNamespaces, ...stages.insideNamespaces, ...stages.ownedByNamespaces].sort(
     (a, b) => rankOf(a) - rankOf(b) || generationOf(b) - generationOf(a),
   );
-  const steps = indexBy(sorted, (each) => [`${rankOf(each)} ${generationOf(each)}`]);
+  const steps = Map.groupBy(sorted, (each) => `${rankOf(each)} ${generationOf(each)}`);
   return [...steps.values(), stages.namespaces].map((decisions) => ({ decisions }));
 }
 
@@ -123,7 +122,7 @@ function joinWithWaits(phases: readonly (readonly WriteGroup[])[]): WriteGroup[]
 /** Concurrent writes have no order, so each rank needs its own step. An empty group has none. */
 function splitByRank(group: WriteGroup): WriteGroup[] {
   if (group.isAtomic) return [group];
-  const ranks = indexBy(group.decisions, (each) => [rankOf(each)]);
+  const ranks = Map.groupBy(group.decisions, (each) => rankOf(each));
   return [...ranks.values()].map((decisions, at) => (at === 0 ? { ...group, decisions } : { decisions }));
 }
 
@@ -168,7 +167,7 @@ function generationGroups(decisions: readonly RestoreDecision[], generationOf: G
   const opaqueGeneration = decisions
     .filter(({ object }) => ![...leafResources, ...revisionResources].includes(object.resource))
     .reduce((last, each) => Math.max(last, generationOf(each) + 1), 1);
-  return [...indexBy(decisions, (each) => [each.object.content ? generationOf(each) : opaqueGeneration])]
+  return [...Map.groupBy(decisions, (each) => (each.object.content ? generationOf(each) : opaqueGeneration))]
     .sort(([a], [b]) => a - b)
     .map(([generation, members]) => ({ decisions: members, waits: generation > 1 }));
 }

@@ -57,6 +57,8 @@ const defaultProfile: SigningProfile = {
 };
 
 const jsonBytesMax = 1024 * 1024;
+/** State directories of format 1 store these files without decoding them first. */
+const oldFormatByteOrderMark = /^\uFEFF/;
 
 /**
  * Parses a `csr.json` file. `label` is the file name to show in error messages. Throws PkiError `badJson` with a list
@@ -131,7 +133,7 @@ function parseJson(text: string, label: string): unknown {
   if (Buffer.byteLength(text) > jsonBytesMax)
     throw new PkiError('badJson', `${label}: the file is larger than ${jsonBytesMax} bytes`);
   try {
-    return JSON.parse(text.replace(/^\uFEFF/, ''));
+    return JSON.parse(text.replace(oldFormatByteOrderMark, ''));
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause);
     const position = /at position (\d+)/.exec(why)?.[1];

@@ -1,7 +1,10 @@
 /**
  * Converts IP addresses between text and the 4- or 16-byte form used in certificates. Rejects addresses with a port, an
  * IPv6 zone ID or leading zeros.
+ *
+ * ipaddr.js 2.5 would put wrong addresses into certificates: it reads `::1.2.3.4` as 1.2.3.4, and accepts `::ffff:010.2.3.4`.
  */
+import * as z from 'zod';
 
 /** Parses an IP address, or returns undefined if it is invalid. As in Go, an IPv4-mapped IPv6 address yields 4 bytes. */
 export function parseIp(text: string): Uint8Array | undefined {
@@ -15,8 +18,7 @@ export function parseIp(text: string): Uint8Array | undefined {
 /** Formats an IPv4 address in dotted decimal, or an IPv6 address in RFC 5952 canonical form. */
 export function formatIp(bytes: Uint8Array): string {
   if (bytes.length === 4) return bytes.join('.');
-  const groups = Array.from({ length: 8 }, (_, i) => (bytes[2 * i]! << 8) | bytes[2 * i + 1]!);
-  return canonicalIpv6(groups.map((group) => group.toString(16)).join(':'))!;
+  return canonicalIpv6(bytes.toHex().match(/.{4}/g)!.join(':'))!;
 }
 
 /**
@@ -30,10 +32,7 @@ export function looksLikeIp(text: string): boolean {
 }
 
 function parseIpv4(text: string): Uint8Array | undefined {
-  const parts = text.split('.');
-  if (parts.length !== 4 || !parts.every((part) => /^(?:0|[1-9]\d{0,2})$/.test(part))) return undefined;
-  const numbers = parts.map(Number);
-  return numbers.every((number) => number <= 255) ? Uint8Array.from(numbers) : undefined;
+  return z.regexes.ipv4.test(text) ? Uint8Array.from(text.split('.'), Number) : undefined;
 }
 
 function parseIpv6(text: string): Uint8Array | undefined {
@@ -45,7 +44,7 @@ function parseIpv6(text: string): Uint8Array | undefined {
       .map((group) => group.padStart(4, '0'))
       .join(''),
   );
-  return Uint8Array.from(Buffer.from(head.padEnd(32 - tail.length, '0') + tail, 'hex'));
+  return Uint8Array.fromHex(head.padEnd(32 - tail.length, '0') + tail);
 }
 
 /** Normalizes an IPv6 address to its RFC 5952 form using the URL parser. Returns undefined if it is invalid. */

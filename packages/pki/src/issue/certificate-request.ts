@@ -3,6 +3,7 @@
  * certificate's names and usages come from the cluster topology, never from the requester.
  */
 import crypto from 'node:crypto';
+import { promisify } from 'node:util';
 import {
   DerError,
   derTags,
@@ -64,7 +65,7 @@ export async function readCertificateRequest(pem: string): Promise<CsrPublicKey>
   if (algorithm === undefined || algorithm.algo !== key.algo) {
     throw bad(`is signed with algorithm ${parts.signatureOid}, which is not ${key.algo} with SHA-2`);
   }
-  if (!(await verifySignature(algorithm.hash, parts.info, publicKey, parts.signature))) {
+  if (!(await promisify(crypto.verify)(algorithm.hash, parts.info, publicKey, parts.signature))) {
     throw bad(
       'is not signed by its own key: it was modified in transit, or the requester does not hold the private key',
     );
@@ -107,17 +108,6 @@ function parseRequestParts(der: Buffer): RequestParts {
     if (cause instanceof DerError) throw bad(`is damaged: ${cause.message}`, cause);
     throw cause;
   }
-}
-
-function verifySignature(
-  hash: string | null,
-  data: Buffer,
-  key: crypto.KeyObject,
-  signature: Buffer,
-): Promise<boolean> {
-  return new Promise((resolve, reject) => {
-    crypto.verify(hash, data, key, signature, (error, ok) => (error ? reject(error) : resolve(ok)));
-  });
 }
 
 function bad(message: string, cause?: unknown): PkiError {

@@ -3,6 +3,7 @@
  * No other module in this package signs anything. Signing uses node:crypto and does not block the event loop.
  */
 import crypto from 'node:crypto';
+import { promisify } from 'node:util';
 import { derTags, readSingleTlv, tlvChildren, wholeBitString } from '../encoding/der-read.js';
 import { type Asn1, type DerWriter, loadDerWriter } from '../encoding/der-write.js';
 import { parseIp } from '../encoding/ip-address.js';
@@ -130,9 +131,7 @@ async function sign(
   signer: crypto.KeyObject,
 ): Promise<Buffer> {
   const bytes = w.encode(body);
-  const signature = await new Promise<Buffer>((resolve, reject) => {
-    crypto.sign(algorithm.hash, bytes, signer, (error, value) => (error ? reject(error) : resolve(value)));
-  });
+  const signature = await promisify(crypto.sign)(algorithm.hash, bytes, signer);
   return w.encode(w.sequence(body, algorithmNode(w, algorithm), w.bitString(signature)));
 }
 

@@ -40,6 +40,11 @@ test.each(['utf8', 'utf16le', 'latin1'] as const)(
   },
 );
 
+test('reads a bundle whose certificates are in different encodings', () => {
+  const first = Buffer.from(`\ufeff${company.issuing.certificate}`, 'utf16le');
+  expect(certificates(Buffer.concat([first, Buffer.from(company.root.certificate)]))).toBe(company.chain);
+});
+
 test('reads certificates in DER, base64, PKCS#7 and with trust settings', () => {
   const both = (flags: string) =>
     Buffer.concat(['ca', 'root'].map((name) => output(`x509 -in ${name}.pem ${flags}`)));

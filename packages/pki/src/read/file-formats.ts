@@ -59,8 +59,8 @@ const base64Pattern = /^[A-Za-z0-9+/]+={0,2}$/;
 function readBlocks(input: Uint8Array, what: string, code: PkiErrorCode): Block[] {
   const bad = (why: string) => new PkiError(code, `${what} ${why}`);
   const bytes = Buffer.from(input);
-  // Drop NUL and non-ASCII bytes, which PEM never uses. This converts UTF-16 to ASCII and removes byte order marks and
-  // any non-ASCII characters in comments.
+  // PEM is ASCII, so all other bytes are dropped. A bundle can mix encodings, because `cat` joins files as they are: of a
+  // UTF-16 certificate followed by a UTF-8 one, a text decoder finds 1 of 2 and reports no error.
   const text = Buffer.from(bytes.filter((byte) => byte > 0 && byte < 0x80)).toString('ascii');
   if (text.trim() === '') throw bad('is empty');
   const blocks = pemBlocks(text).map((block): Block => {

@@ -8,7 +8,7 @@
 import { constants, type Stats } from 'node:fs';
 import { type FileHandle, lstat, open, readlink, stat } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, resolve } from 'node:path';
-import { shellWord } from '../shell-word.js';
+import { shellQuote } from '@etcd-agent/protocol/shell-quote';
 import { FileError, missingAsUndefined } from './file-error.js';
 
 export interface SymlinkGuard {
@@ -117,7 +117,7 @@ class PathWalk {
       'follow',
       name,
       'EPERM',
-      `the etcd user owns this symlink but not its target ${JSON.stringify(text)}; remove the symlink, or if you created it, run: chown -h root ${shellWord(name)}`,
+      `the etcd user owns this symlink but not its target ${JSON.stringify(text)}; remove the symlink, or if you created it, run: chown -h root ${shellQuote(name)}`,
     );
   }
 }

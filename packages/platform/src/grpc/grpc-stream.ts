@@ -3,6 +3,7 @@
  * library, which would dominate the cost of large transfers. Message encoding is left to the caller.
  */
 import type { ClientHttp2Stream } from 'node:http2';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   assertGrpcOk,
   GrpcError,
@@ -34,6 +35,7 @@ export interface GrpcCall {
 /** Maximum size of one gRPC message. In practice, streamed messages are much smaller. */
 const messageBytesMax = 16 * 1024 * 1024;
 const batchBytes = 1024 * 1024;
+/** The wait for more data. It is usually long enough for a full batch to arrive, and is well below any caller's timeout. */
 const pauseMs = 50;
 
 /**
@@ -121,11 +123,11 @@ class ChunkQueue {
         this.wake = resolve;
       });
       // Deliver a partial batch after a short wait, so that a slow stream still shows progress.
-      await Promise.race([ready, this.lost, pause()]);
+      await Promise.race([ready, this.lost, sleep(pauseMs)]);
       if (!isReady() && this.bytes === 0) return this.next();
     }
     // Prefer the connection error, which is more informative than the resulting stream error.
-    if (this.failure !== undefined) await Promise.race([this.lost, pause()]);
+    if (this.failure !== undefined) await Promise.race([this.lost, sleep(pauseMs)]);
     if (this.failure !== undefined) throw this.failure;
     const { chunks } = this;
     this.chunks = [];
@@ -133,14 +135,6 @@ class ChunkQueue {
     if (this.stream.isPaused()) this.stream.resume();
     return chunks;
   }
-}
-
-/**
- * Waits briefly for more data. The delay is usually long enough for a full batch to arrive, and is well below any
- * caller's timeout.
- */
-function pause(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, pauseMs));
 }
 
 function lengthIn(head: Buffer): number {

@@ -68,12 +68,10 @@ function parseSockets(text: string): TcpSocket[] {
  * 32-bit words in host byte order (little-endian).
  */
 function addressOf(hex: string): string {
-  const bytes = (hex.match(/.{8}/g) ?? []).flatMap((word) => [...Buffer.from(word, 'hex').reverse()]);
-  const isMapped = bytes.length === 16 && bytes.slice(0, 12).join() === '0,0,0,0,0,0,0,0,0,0,255,255';
-  if (bytes.length === 4 || isMapped) return bytes.slice(-4).join('.');
-  const groups = Array.from({ length: 8 }, (_, at) =>
-    ((bytes[2 * at]! << 8) | bytes[2 * at + 1]!).toString(16),
-  );
+  const bytes = Buffer.from(hex, 'hex').swap32();
+  const isMapped = bytes.toHex().startsWith('00000000000000000000ffff');
+  if (bytes.length === 4 || isMapped) return bytes.subarray(-4).join('.');
+  const groups = bytes.toHex().match(/.{4}/g) ?? [];
   // The URL parser produces the canonical form, with the longest run of zeros compressed.
   return new URL(`http://[${groups.join(':')}]`).hostname.slice(1, -1);
 }

@@ -3,6 +3,7 @@
  * listening. Do not use `probeListen` to wait for a server to start: it briefly binds the port, which could make the
  * server's own bind fail.
  */
+import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 
 export type ListenProbe =
@@ -52,18 +53,13 @@ export async function freeLoopbackPorts(count: number): Promise<number[]> {
   const servers = Array.from({ length: count }, () => createServer());
   try {
     return await Promise.all(
-      servers.map(
-        (server) =>
-          new Promise<number>((resolve, reject) => {
-            server.once('error', reject);
-            server.listen({ host: '127.0.0.1', port: 0, exclusive: true }, () =>
-              resolve((server.address() as AddressInfo).port),
-            );
-          }),
-      ),
+      servers.map(async (server) => {
+        await once(server.listen({ host: '127.0.0.1', port: 0, exclusive: true }), 'listening');
+        return (server.address() as AddressInfo).port;
+      }),
     );
   } finally {
-    await Promise.all(servers.map((server) => new Promise<void>((resolve) => server.close(() => resolve()))));
+    await Promise.all(servers.map((server) => once(server.close(), 'close')));
   }
 }
 

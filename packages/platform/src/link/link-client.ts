@@ -61,8 +61,8 @@ export class DialError extends Error {
 
 export interface DialledChannel extends LinkChannel {
   /**
-   * Clock skew: remote time minus local time, with one-second resolution. Undefined if the remote agent runs an older
-   * version that does not report its time.
+   * Clock skew: remote time minus local time, with one-second resolution. Undefined if the response has no valid Date
+   * header.
    */
   readonly offsetMs: number | undefined;
 }

@@ -2,6 +2,7 @@
  * The WebSocket server for incoming connections to an agent. Uses TLS 1.3 with client certificates. The caller's
  * `admit` callback decides which clients to accept.
  */
+import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:https';
 import type { Socket } from 'node:net';
@@ -142,15 +143,9 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
     );
   });
 
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', reject);
-    // For the address `::`, omit the host. Node.js then falls back to 0.0.0.0 if IPv6 is unavailable.
-    const host = options.host === '::' ? undefined : options.host;
-    server.listen({ host, port: options.port }, () => {
-      server.off('error', reject);
-      resolve();
-    });
-  });
+  // For the address `::`, omit the host. Node.js then falls back to 0.0.0.0 if IPv6 is unavailable.
+  const host = options.host === '::' ? undefined : options.host;
+  await once(server.listen({ host, port: options.port }), 'listening');
   const address = server.address();
   return {
     port: typeof address === 'object' && address !== null ? address.port : options.port,

@@ -304,7 +304,7 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
     },
   ],
   [
-    'an older agent wrote the WAL mark without a checksum',
+    'the WAL mark is of format 1, which has no checksum',
     'met',
     ({ unit }) =>
       writeFileSync(
@@ -315,7 +315,7 @@ test.each<[string, 'met' | 'unmet', (world: World) => unknown]>([
   ['the data directory is missing', 'unmet', ({ unit }) => rmSync(unit.dataDir, { recursive: true })],
   ['the disk-verified file is missing', 'unmet', ({ unit }) => rmSync(unit.diskVerifiedFile)],
   [
-    'an older agent wrote the disk-verified file without a WAL mark',
+    'the disk-verified file has no WAL mark',
     'met',
     ({ unit }) => writeFileSync(unit.diskVerifiedFile, `${bootId}\n`),
   ],

@@ -32,7 +32,7 @@ export type StartCondition =
 export interface DiskVerifiedRecord {
   /** The boot ID at the time of verification. Empty if an operator created the file manually. */
   readonly bootId: string;
-  /** The last known end of the WAL. Undefined if the WAL has not been read yet or an older agent wrote the file. */
+  /** The last known end of the WAL. Undefined if the WAL has not been read yet or an operator created the file. */
   readonly mark: WalMark | undefined;
 }
 

@@ -21,9 +21,9 @@ export interface WalMark {
   readonly offset: number;
   /** The bytes at `offset`, in hex as printed by `od -An -tx1`. */
   readonly bytes: string;
-  /** SHA-1 of the WAL segment from its start to the marked position (see wal-checksum.ts). Older agents omit this field. */
+  /** SHA-1 of the WAL segment from its start to the marked position (see wal-checksum.ts). Format 1 lacks this field. */
   readonly sum?: string;
-  /** PID of the etcd process that was writing the WAL when this position was recorded. Older agents omit this field. */
+  /** PID of the etcd process that was writing the WAL when this position was recorded. Format 1 lacks this field. */
   readonly pid?: number;
 }
 
@@ -109,8 +109,9 @@ export async function walChecksumMatches(
   sum: WalChecksum = new WalChecksum(),
 ): Promise<boolean> {
   const walDir = walDirectory(location);
-  // There is nothing to verify if no checksum was recorded or etcd has already purged the segment.
-  if (mark.sum === undefined || !(await walSegments(files, walDir)).includes(mark.segment)) return true;
+  // There is nothing to verify if the mark is of format 1, which has no checksum, or etcd has already purged the segment.
+  const isOldFormat = mark.sum === undefined;
+  if (isOldFormat || !(await walSegments(files, walDir)).includes(mark.segment)) return true;
   return (await sum.upTo(files, join(walDir, mark.segment), mark.offset)) === mark.sum;
 }
 

@@ -4,6 +4,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { type FileHandle, open, readdir, readFile, rename, stat } from 'node:fs/promises';
+import { parseEnvFile } from '@etcd-agent/etcd/env-file';
 import type { FileOwner, Files } from '../files/files.js';
 import { lookupAccount, lookupGroup } from '../host/accounts.js';
 import type { Clock } from '../host/clock.js';
@@ -17,7 +18,6 @@ import {
 import { minimalEnvironment } from '../process/run-program.js';
 import { type EtcdUnit, type ExitCause, ServiceError } from '../services/service-manager.js';
 import { recordStartupConfig } from '../services/startup-config.js';
-import { parseEnvironmentFile } from './environment-file.js';
 
 /**
  * The environment variable that identifies a supervised etcd process. It has no ETCD_ prefix, because etcd warns about
@@ -163,12 +163,7 @@ async function environmentOf(files: Files, unit: EtcdUnit): Promise<Readonly<Rec
   } catch (error) {
     throw new ServiceError('start', `${unit.environmentFile} cannot be read`, false, error);
   }
-  const reading = parseEnvironmentFile(text);
-  if (reading.kind === 'unterminated') {
-    const where = `${unit.environmentFile} line ${reading.line}`;
-    throw new ServiceError('start', `${where} has an unterminated quote or a line continuation`, false);
-  }
-  return reading.values;
+  return Object.fromEntries(parseEnvFile(text).values);
 }
 
 /**

@@ -66,7 +66,7 @@ export async function installUnit(
     await files.makeDirectory(dropInDirectory, { mode: 0o755 });
   }
   const dropInPath = join(dropInDirectory, dropInFileName);
-  // Another drop-in, such as an older agent's, may have let etcd run without consuming the stop mark.
+  // Another drop-in, such as that of another release, may have let etcd run without consuming the stop mark.
   const isCurrent =
     (await currentText(files, dropInPath)) === dropInText &&
     (await currentText(files, scriptPath)) === scriptText;

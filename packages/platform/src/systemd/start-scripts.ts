@@ -3,6 +3,7 @@
  * defines when each command runs. Paths are single-quoted, so the caller must reject quotes.
  */
 import { dirname, join } from 'node:path';
+import { shellQuote } from '@etcd-agent/protocol/shell-quote';
 import { agentGraceSeconds, agentUnresponsiveSeconds, bootFilePaths } from '../services/boot-files.js';
 import {
   damageOverrideFile,
@@ -12,7 +13,6 @@ import {
 import { exitLogFile, serviceExitsMax } from '../services/exit-log.js';
 import { startBlockedFile } from '../services/start-condition.js';
 import { stopMarkPaths } from '../services/stop-mark.js';
-import { shellWord } from '../shell-word.js';
 import { unitScriptSource } from './unit-script-source.js';
 
 /** The script's first argument. */
@@ -76,7 +76,7 @@ function variables(paths: StartScriptPaths): string {
     agent_silent_seconds: agentUnresponsiveSeconds,
     database_check_seconds: databaseCheckKillSeconds,
   };
-  const checker = paths.databaseCheckCommand.map(shellWord).join(' ') || '/bin/true';
+  const checker = paths.databaseCheckCommand.map(shellQuote).join(' ') || '/bin/true';
   const trusted = paths.trustFiles.map((path) => `'${path}'`).join(' ') || '/dev/null';
   return [
     ...Object.entries(values).map(([name, value]) => `${name}='${value}'`),

@@ -1,4 +1,2 @@
 /** Quotes a shell argument if necessary. */
-export function shellQuote(text: string): string {
-  return /^[A-Za-z0-9_/.:,@%+=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
-}
+export { quote as shellQuote } from 'shlex';

@@ -27,16 +27,16 @@ export function findNamed(deletions: ReadonlyMap<Family, Deletion>, names: reado
   const nameOf = ({ member }: (typeof removed)[number]): string => objectName(member.path, member.kind);
   const requested = new Set(names);
   // An object's kind is spelled differently once it is opaque, so its key links its deletions.
-  const byKey = indexBy(removed, ({ member }) => [member.path.key]);
+  const byKey = Map.groupBy(removed, ({ member }) => member.path.key);
   const bySpelling = indexBy(removed, ({ member }) =>
     spellingsOf(member.path, member.kind).filter((each) => requested.has(each)),
   );
   const rootsFirst = [...removed.filter(({ member, family }) => member === family.root), ...removed];
   return names.map((typed) => {
     const keys = new Set(bySpelling.get(typed)?.map(({ member }) => member.path.key));
-    const byName = indexBy(
+    const byName = Map.groupBy(
       [...keys].map((key) => byKey.get(key)!),
-      (ofKey) => [nameOf(ofKey[0]!)],
+      (ofKey) => nameOf(ofKey[0]!),
     );
     const matches = [...byName].slice(0, listedMax).map(([name, ofKeys]) => {
       const all = ofKeys.flat();

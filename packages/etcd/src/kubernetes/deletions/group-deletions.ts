@@ -4,7 +4,6 @@
  */
 
 import { keepsPace, type RevisionGapPredicate } from '../cascades.js';
-import { indexBy } from '../index-by.js';
 import { helmReleaseAt } from '../key-layout.js';
 import type { ObjectRemoval } from '../removals.js';
 import { type Family, isGroupable } from './families.js';
@@ -36,7 +35,7 @@ export function groupDeletions(
   isApart: RevisionGapPredicate,
 ): Map<Family, Deletion> {
   const sorted = [...families].sort(([a], [b]) => a.revision - b.revision);
-  const byCause = indexBy(sorted, ([{ path }, { cause }]) => [`${cause} ${path.root}`]);
+  const byCause = Map.groupBy(sorted, ([{ path }, { cause }]) => `${cause} ${path.root}`);
   return new Map([...byCause.values()].flatMap((removals) => [...groupInOrder(removals, isApart)]));
 }
 

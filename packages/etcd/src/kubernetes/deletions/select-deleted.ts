@@ -1,7 +1,6 @@
 /** Selects the objects that an undo restores, each with its value from before its own part of the deletion. */
 
 import type { RevisionGapPredicate } from '../cascades.js';
-import { indexBy } from '../index-by.js';
 import { helmReleaseAt } from '../key-layout.js';
 import type { IntactValue, ObjectRemoval } from '../removals.js';
 import { type Family, isGroupable } from './families.js';
@@ -75,9 +74,9 @@ function newestHelmVersions(families: readonly Family[]): Set<ObjectRemoval> {
     return helm === undefined ? [] : [{ ...helm, root }];
   });
   if (records.length === families.length) return new Set();
-  const releases = indexBy(
+  const releases = Map.groupBy(
     records.sort((a, b) => b.version - a.version),
-    ({ release }) => [release],
+    ({ release }) => release,
   );
   return new Set([...releases.values()].flatMap(([newest]) => newest?.root ?? []));
 }

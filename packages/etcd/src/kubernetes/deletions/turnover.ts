@@ -5,7 +5,6 @@
  */
 
 import { commandPace, type RevisionGapPredicate } from '../cascades.js';
-import { indexBy } from '../index-by.js';
 import { siblingPrefixOf } from '../key-layout.js';
 import type { ObjectRemoval } from '../removals.js';
 
@@ -19,7 +18,10 @@ const lifetimeFactorMax = 10;
 
 /** @param roots oldest first */
 export function findTurnover(roots: Roots, isApart: RevisionGapPredicate): Set<ObjectRemoval> {
-  const siblings = indexBy(roots, ({ path, helmRelease }) => (helmRelease ? [] : [siblingPrefixOf(path)]));
+  const siblings = Map.groupBy(
+    roots.filter(({ helmRelease }) => !helmRelease),
+    ({ path }) => siblingPrefixOf(path),
+  );
   const series = [...siblings.values()].flatMap((each) => splitAtPauses(each, isApart));
   const replaced = new Set(series.flatMap((each) => resembling(each, replacements(each, isApart), isApart)));
   const positions = new Map(roots.filter((root) => !replaced.has(root)).map((root, at) => [root, at]));
