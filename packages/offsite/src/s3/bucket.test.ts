@@ -342,7 +342,7 @@ function writeOnly({ deniesParts }: { deniesParts: boolean }): Handler {
   return ({ method, url = '' }, response) => {
     if (method === 'POST')
       return response.end(
-        url.includes('?uploads') ? '<UploadId>id</UploadId>' : '<CompleteMultipartUploadResult/>',
+        url.includes('?uploads') ? '<InitiateMultipartUploadResult><UploadId>id</UploadId></InitiateMultipartUploadResult>' : '<CompleteMultipartUploadResult/>',
       );
     return method === 'PUT' && !(deniesParts && url.includes('partNumber'))
       ? response.setHeader('etag', '"1"').end()
