@@ -294,6 +294,9 @@ importers:
       listr2:
         specifier: ^12.1.1
         version: 12.1.1
+      p-map:
+        specifier: ^7.1.2
+        version: 7.1.2
       tar-stream:
         specifier: ^3.3.0
         version: 3.3.0(bare-buffer@3.7.5)
@@ -1747,6 +1750,10 @@ packages:
   oxc-resolver@11.25.1:
     resolution: {integrity: sha512-u+NiTEq4pLkgTFDJGRWguuP6MvgRoLhjWJFbNGpIpBuhvsBHgGP0YjREC4wT1bqYS74mh5KYWcRpkSSpvpbiZA==}
 
+  p-map@7.1.2:
+    resolution: {integrity: sha512-pwkZBFsy3HUZPeQjWLqYeSxW7tZS+3sCitdRIaEgnib19IJOsZIlNfsKr7yHr9pYpJQTbTkzboRLvngjgjv7ag==}
+    engines: {node: '>=18'}
+
   package-manager-detector@1.11.0:
     resolution: {integrity: sha512-HiGyGKQTLCkHDhTaAMMoxs72r4UeUPJrglRSTrj8QBCFcIQFJVU2jaEt2dMnZbiDFtg/ADjTjQRoXlX2uCrLEg==}
 
@@ -2992,6 +2999,8 @@ snapshots:
       '@oxc-resolver/binding-wasm32-wasi': 11.25.1
       '@oxc-resolver/binding-win32-arm64-msvc': 11.25.1
       '@oxc-resolver/binding-win32-x64-msvc': 11.25.1
+
+  p-map@7.1.2: {}
 
   package-manager-detector@1.11.0: {}
 
