@@ -1,7 +1,9 @@
 /** `etcd-agent enrol` installs a join token for the agent. The coordinator then completes the enrolment. */
+
 import { readFileSync } from 'node:fs';
 import { linuxFiles } from '@etcd-agent/platform';
 import { decodeJoinToken } from '@etcd-agent/protocol';
+import { decodeText } from '@etcd-agent/strict-yaml';
 import { authorizeNewCoordinator } from '../certificates/replaced-coordinator.js';
 import { agentPaths, type ConfigSources, loadConfig } from '../host/config.js';
 import { AgentStore } from '../host/state/store.js';
@@ -12,8 +14,10 @@ export async function enrol(
   replacesCoordinator: boolean,
 ): Promise<void> {
   const config = loadConfig(sources);
-  const text = read(tokenFile);
   const source = tokenFile === '-' ? 'standard input' : tokenFile;
+  const decoded = decodeText(read(tokenFile), { allowsInvalidBytes: true });
+  if (decoded.kind === 'problem') throw new Error(`${source} ${decoded.message}`);
+  const { text } = decoded;
   const reading = decodeJoinToken(text);
   if (reading.kind === 'malformed') {
     throw withNext(
@@ -54,9 +58,9 @@ export async function enrol(
   );
 }
 
-function read(tokenFile: string): string {
+function read(tokenFile: string): Buffer {
   try {
-    return readFileSync(tokenFile === '-' ? 0 : tokenFile, 'utf8');
+    return readFileSync(tokenFile === '-' ? 0 : tokenFile);
   } catch (error) {
     throw new Error(`cannot read ${tokenFile}: ${(error as Error).message}`, { cause: error });
   }

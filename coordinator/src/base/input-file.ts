@@ -1,8 +1,10 @@
 /** Reads a file that the operator names. */
+
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { formatBytes } from '@etcd-agent/protocol';
+import { decodeText } from '@etcd-agent/strict-yaml';
 
 /** Far above any key, certificate bundle or topology, and far below a snapshot that is passed by mistake. */
 export const inputBytesMax = 4 * 1024 ** 2;
@@ -25,6 +27,18 @@ export async function readInputFile(
   if (bytes.length > bytesMax) throw failure(tooLargeText(bytesMax));
   if (status.isFIFO()) piped.set(path, bytes);
   return bytes;
+}
+
+/** Like `readInputFile`, for a text format that validates its own values. */
+export async function readInputText(
+  path: string,
+  failure: (why: string) => Error,
+  bytesMax?: number,
+): Promise<string> {
+  const decoded = decodeText(await readInputFile(path, failure, bytesMax), { allowsInvalidBytes: true });
+  if (decoded.kind === 'problem')
+    throw failure('it is binary or not UTF-8; if it is the right file, convert it to UTF-8 text');
+  return decoded.text;
 }
 
 export function tooLargeText(bytesMax: number): string {

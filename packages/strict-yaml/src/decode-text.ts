@@ -7,14 +7,15 @@ export type DecodeTextResult =
   /** Decoding failed. `line` is the line with the first invalid byte, or undefined if the whole file is affected. */
   | { readonly kind: 'problem'; readonly line: number | undefined; readonly message: string };
 
-export function decodeText(bytes: Uint8Array): DecodeTextResult {
+/** `allowsInvalidBytes` is for a format that validates its values, so that a comment in another encoding does no harm. */
+export function decodeText(bytes: Uint8Array, { allowsInvalidBytes = false } = {}): DecodeTextResult {
   // This is "decode" of the WHATWG Encoding Standard. It honors a byte order mark, and turns invalid bytes into U+FFFD.
   const text = legacyHookDecode(bytes);
   if (text.includes('\0'))
     return { kind: 'problem', line: undefined, message: 'is not UTF-8 text: save it as UTF-8' };
   const invalidAt = text.indexOf('\ufffd');
   // A valid file may contain that character too.
-  if (invalidAt === -1 || isUtf8(bytes)) return { kind: 'text', text };
+  if (invalidAt === -1 || allowsInvalidBytes || isUtf8(bytes)) return { kind: 'text', text };
   return {
     kind: 'problem',
     line: normalizeLineEndings(text.slice(0, invalidAt)).split('\n').length,

@@ -7,6 +7,7 @@ export async function readPassphrase(
   options: { readonly confirm: boolean },
 ): Promise<string> {
   if (file !== undefined) {
+    // Existing exports were encrypted with the line as it is, so a byte order mark must remain part of the passphrase.
     const text = String(
       await readInputFile(
         file,

@@ -42,7 +42,7 @@ async function readLine(
   kind: string,
   problemOf: (line: string) => string | undefined,
 ): Promise<string> {
-  const line = (await readSmallFile(path, kind)).toString('utf8').trim();
+  const line = (await readSmallFile(path, kind)).trim();
   const problem =
     /^[ -~]+$/.test(line) && line.length <= webhookSecretLengthMax
       ? problemOf(line)

@@ -71,7 +71,7 @@ async function refuseUntrustedFile(path: string): Promise<void> {
 
 /** The message of a Failure never quotes the file's contents. */
 async function readCredentialsFile(path: string): Promise<CredentialsFile> {
-  const text = (await readSmallFile(path, 'S3 credentials file')).toString('utf8');
+  const text = await readSmallFile(path, 'S3 credentials file');
   try {
     return parseCredentials(text, path);
   } catch (error) {

@@ -60,7 +60,7 @@ async function replacements(
     // Agents that had their own, restricted credentials never receive the operator's.
     const path = settings.stateCredentialsFile ?? settings.credentialsFile;
     const use = path === settings.credentialsFile ? '; the agents receive these credentials' : '';
-    files.push({ path, description: `${credentialsFile}${use}`, text: () => credentials.toString('utf8') });
+    files.push({ path, description: `${credentialsFile}${use}`, text: () => credentials });
   }
   const { destination } = await readDecryptionKeys(recoveryFile, 'the backup');
   const ca = destination?.endpoint === settings.endpoint ? destination.ca : undefined;

@@ -45,7 +45,6 @@ const expectedFormat =
 export function parseCredentials(text: string, fileName: string): CredentialsFile {
   const invalid = (problem: string, remedy = expectedFormat) =>
     new OffsiteError('invalidFile', `the credentials file ${fileName} ${problem}`, remedy);
-  if (text.includes('\0')) throw invalid('is not UTF-8 text', 'Save the file with the UTF-8 encoding.');
   const profiles = readProfiles(text, invalid);
   if (profiles.size > 1 && !profiles.has('default'))
     throw invalid(
@@ -66,7 +65,10 @@ export function parseCredentials(text: string, fileName: string): CredentialsFil
   throw invalid(values?.get(key) ? `has an invalid value for ${key}` : `has no ${key}`);
 }
 
-function readProfiles(text: string, invalid: (problem: string) => Error): Map<string, Map<string, string>> {
+function readProfiles(
+  text: string,
+  invalid: (problem: string, remedy?: string) => Error,
+): Map<string, Map<string, string>> {
   const profiles = new Map<string, Map<string, string>>();
   let profile = 'default';
   for (const [index, line] of trimmedLines(text).entries()) {
@@ -80,6 +82,8 @@ function readProfiles(text: string, invalid: (problem: string) => Error): Map<st
     if (name === undefined || value === undefined) throw invalid(`has no KEY = VALUE on line ${index + 1}`);
     const key = name.toLowerCase();
     if (!Object.values(keys).includes(key)) continue;
+    if (value.includes('\ufffd') && [keys.command, keys.proxyAuth].includes(key))
+      throw invalid(`has invalid UTF-8 on line ${index + 1}`, 'Save the file with the UTF-8 encoding.');
     const values = profiles.getOrInsert(profile, new Map());
     if (values.has(key)) throw invalid(`repeats ${key} on line ${index + 1}`);
     values.set(key, key === keys.command ? value.trim() : unquote(value.trim()));

@@ -54,7 +54,7 @@ describe('a credentials file', () => {
     `aws_access_key_id=ID\naws_secret_access_key=${secret}\naws_secret_access_key=other`,
     `aws_access_key_id=ID\naws_secret_access_key=S\nproxy_auth=${secret}`,
     `[a]\naws_access_key_id=A\naws_secret_access_key=${secret}\n[b]\naws_access_key_id=B\naws_secret_access_key=S`,
-    Buffer.from(`aws_access_key_id=ID\naws_secret_access_key=${secret}`, 'utf16le').toString(),
+    `aws_access_key_id=ID\naws_secret_access_key=S\nproxy_auth=m\ufffdller:${secret}`,
   ])('is rejected without showing the secret: %j', (text) => {
     const { kind, message, likelyCause } = errorOf(() => parseCredentials(text, 'file'));
     expect(kind).toBe('invalidFile');

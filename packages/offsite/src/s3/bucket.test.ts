@@ -342,7 +342,9 @@ function writeOnly({ deniesParts }: { deniesParts: boolean }): Handler {
   return ({ method, url = '' }, response) => {
     if (method === 'POST')
       return response.end(
-        url.includes('?uploads') ? '<InitiateMultipartUploadResult><UploadId>id</UploadId></InitiateMultipartUploadResult>' : '<CompleteMultipartUploadResult/>',
+        url.includes('?uploads')
+          ? '<InitiateMultipartUploadResult><UploadId>id</UploadId></InitiateMultipartUploadResult>'
+          : '<CompleteMultipartUploadResult/>',
       );
     return method === 'PUT' && !(deniesParts && url.includes('partNumber'))
       ? response.setHeader('etag', '"1"').end()

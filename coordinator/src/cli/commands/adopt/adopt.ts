@@ -6,7 +6,7 @@ import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { readInputFile } from '../../../base/input-file.js';
+import { readInputText } from '../../../base/input-file.js';
 import type { CommandView } from '../../../base/view.js';
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';
 import type {
@@ -167,7 +167,7 @@ function connectionTo(
 /** An existing file may be replaced only if it is a topology of this cluster. */
 async function checkTopologyFile(file: string, { topology, state }: Cluster): Promise<void> {
   await checkTopologyWritable(file, true);
-  const text = await readInputFile(file, (why) => new Error(why)).then(String, ({ message }: Error) =>
+  const text = await readInputText(file, (why) => new Error(why)).catch(({ message }: Error) =>
     message === 'ENOENT' ? undefined : '',
   );
   const isStored = resolve(file) === state.file('cluster.yaml');

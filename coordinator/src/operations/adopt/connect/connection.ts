@@ -5,7 +5,7 @@ import { createSecureContext } from 'node:tls';
 import type { Login } from '@etcd-agent/etcd';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { Failure } from '../../../base/failure.js';
-import { readInputFile } from '../../../base/input-file.js';
+import { readInputText } from '../../../base/input-file.js';
 
 /** The command-line options. Each one takes precedence over its ETCDCTL_* variable. */
 export interface ForeignClusterOptions {
@@ -114,7 +114,7 @@ async function readCertificates(option: string, file: string): Promise<string> {
 }
 
 function readOption(option: string, file: string): Promise<string> {
-  return readInputFile(file, (why) => usage(`cannot read ${option} ${file} (${why})`)).then(String);
+  return readInputText(file, (why) => usage(`cannot read ${option} ${file} (${why})`));
 }
 
 function usage(what: string, cause?: unknown): Failure {

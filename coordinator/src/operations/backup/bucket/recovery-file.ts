@@ -12,7 +12,7 @@ import {
 import { missingAsUndefined } from '@etcd-agent/platform';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
-import { readInputFile } from '../../../base/input-file.js';
+import { readInputText } from '../../../base/input-file.js';
 import { localDisk } from '../../../base/local-disk.js';
 
 export function readRecoveryFile(file: string): Promise<RecoveryFile> {
@@ -26,11 +26,11 @@ export function readLastRecoveryFile(file: string): Promise<RecoveryFile> {
 
 async function readRecovery(file: string, select: (text: string) => string): Promise<RecoveryFile> {
   try {
-    const bytes = await readInputFile(
+    const text = await readInputText(
       file,
       (why) => new Error(`cannot read the recovery file ${file} (${why})`),
     );
-    return parseRecoveryFile(select(bytes.toString('utf8')), file);
+    return parseRecoveryFile(select(text), file);
   } catch (error) {
     const what = (error as Error).message;
     throw new Failure({ exit: 'usage', what, ...refusalAdvice.recoveryFileNeeded() }, { cause: error });
@@ -56,8 +56,8 @@ export async function addRecoveryDestination(file: string, destination: S3Destin
   try {
     const path = await realpath(file);
     if (!(await lstat(path)).isFile()) throw Object.assign(new Error(), { code: 'not a regular file' });
-    const bytes = await readInputFile(path, (why) => new Error(why));
-    const text = [bytes.toString('utf8').trimEnd(), ...destinationLines(destination), ''].join('\n');
+    const previous = await readInputText(path, (why) => new Error(why));
+    const text = [previous.trimEnd(), ...destinationLines(destination), ''].join('\n');
     await localDisk.files.writeAtomic(path, text, { mode: 0o600 });
   } catch (error) {
     throw cannotWrite(file, error as NodeJS.ErrnoException);

@@ -5,7 +5,7 @@ import { ignoreErrors } from '@etcd-agent/platform';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { readInputFile } from '../../../base/input-file.js';
+import { readInputText } from '../../../base/input-file.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { checkStateFiles, readIntactStateFiles } from '../../../cluster/state-check/check-state.js';
 import { appendAuditEntry } from '../../../store/audit/audit.js';
@@ -71,12 +71,10 @@ export async function readStateExport(
   file: string,
   promptPassphrase: (text: string) => Promise<string>,
 ): Promise<ImportSource> {
-  const text = String(
-    await readInputFile(
-      file,
-      (why) => new Failure({ exit: 'usage', what: `cannot read ${file} (${why})` }),
-      exportBytesMax,
-    ),
+  const text = await readInputText(
+    file,
+    (why) => new Failure({ exit: 'usage', what: `cannot read ${file} (${why})` }),
+    exportBytesMax,
   );
   const passphrase = await promptPassphrase(text);
   const files = await progress.phase('Decrypt', () => decryptStateFiles(text, passphrase, file));

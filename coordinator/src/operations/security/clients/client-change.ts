@@ -11,7 +11,7 @@ import {
 import { FileError, linuxFiles } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { readInputFile } from '../../../base/input-file.js';
+import { readInputText } from '../../../base/input-file.js';
 import { tryReadAuthState } from '../../../cluster/auth/auth-state.js';
 import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
@@ -147,7 +147,7 @@ async function issue(
 
 async function readCsr(file: string): Promise<string> {
   const invalid = (why: string) => new Failure({ exit: 'usage', what: `${file}: ${why}` });
-  const text = String(await readInputFile(file, (why) => invalid(`cannot be read (${why})`)));
+  const text = await readInputText(file, (why) => invalid(`cannot be read (${why})`));
   await readCertificateRequest(text).catch((error: unknown) => {
     throw error instanceof PkiError ? invalid(error.message) : error;
   });

@@ -7,7 +7,7 @@ import {
 } from '@etcd-agent/offsite/formats';
 import { rerunAdvice } from '../../../../base/advice/retry.js';
 import { Failure } from '../../../../base/failure.js';
-import { readInputFile } from '../../../../base/input-file.js';
+import { readInputText } from '../../../../base/input-file.js';
 import { backupReadFailure, otherRecoveryFileAdvice } from './read-failure.js';
 
 export interface DecryptionKeys {
@@ -28,7 +28,7 @@ export async function readDecryptionKeys(
       cause: 'the state directory does not contain the private key',
       next: `${rerunAdvice} with --recovery-file FILE, where FILE is the recovery file or an age identity file`,
     });
-  const bytes = await readInputFile(
+  const text = await readInputText(
     file,
     (why) =>
       new Failure({
@@ -37,7 +37,6 @@ export async function readDecryptionKeys(
         ...otherRecoveryFileAdvice(),
       }),
   );
-  const text = new TextDecoder().decode(bytes);
   try {
     return { identities: parseAgeIdentities(text, file), destination: destinationIn(text, file) };
   } catch (error) {
