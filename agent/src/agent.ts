@@ -104,10 +104,7 @@ export async function startAgent(
     onAssessment: (assessment) => drains.follow(assessment),
   });
   const core = { host, configSources, reconciler, adoption, installer, snapshotDirectory, outages, drains };
-  let onUnenrolled = () => {};
-  const unenrolled = new Promise<void>((resolve) => {
-    onUnenrolled = resolve;
-  });
+  const { promise: unenrolled, resolve: onUnenrolled } = Promise.withResolvers<void>();
   const agent: RunningAgent = {
     parts: { ...core, ...backups.parts, ...reports.parts },
     startedAt,

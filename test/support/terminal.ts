@@ -1,7 +1,8 @@
 /** Runs the coordinator in a pseudo-terminal, where it shows spinners and Ctrl-C signals its whole process group. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { shellWord } from '@etcd-agent/platform';
+import { shellQuote } from '@etcd-agent/protocol/shell-quote';
 import { programPaths } from './programs.js';
 
 /** Presses Ctrl-C once, as soon as the screen matches `trigger`, and waits for the exit. */
@@ -10,7 +11,7 @@ export async function interruptInTerminal(
   trigger: RegExp,
   env: NodeJS.ProcessEnv = {},
 ): Promise<{ code: number | null; screen: string }> {
-  const command = [process.execPath, programPaths.coordinator, ...args].map(shellWord).join(' ');
+  const command = [process.execPath, programPaths.coordinator, ...args].map(shellQuote).join(' ');
   const child = spawn('script', ['-qec', `stty cols 120 rows 40; exec ${command}`, '/dev/null'], {
     env: { ...env, PATH: process.env.PATH, TERM: 'xterm' },
   });

@@ -12,8 +12,7 @@ const offeredByHost = new WeakMap<Host, Map<string, string>>();
 
 /** Returns the same key until it is installed, because signing a CSR manually takes a second run of the command. */
 export async function offerKey(host: Host, purpose: string, request: KeyRequest): Promise<string> {
-  const offered = offeredByHost.get(host) ?? new Map<string, string>();
-  offeredByHost.set(host, offered);
+  const offered = offeredByHost.getOrInsert(host, new Map());
   const id = `${purpose} ${request.algo} ${request.size}`;
   const key = offered.get(id) ?? (await generateKey(request));
   offered.set(id, key);

@@ -46,10 +46,7 @@ export function withSingleStat(files: Files): Files {
   const known = new Map<string, Promise<FileStatus>>();
   return {
     ...files,
-    stat(path) {
-      if (!known.has(path)) known.set(path, files.stat(path));
-      return known.get(path)!;
-    },
+    stat: (path) => known.getOrInsertComputed(path, () => files.stat(path)),
   };
 }
 

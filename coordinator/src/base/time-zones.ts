@@ -16,8 +16,7 @@ export function localTimeZone(): TimeZone | undefined {
   const setting = localSetting();
   if (setting === undefined) return (atMs) => -new Date(atMs).getTimezoneOffset() * 60_000;
   if (setting === '' || setting === 'UTC') return () => 0;
-  if (!zonesBySetting.has(setting)) zonesBySetting.set(setting, databaseZone(setting) ?? localRules()?.zone);
-  return zonesBySetting.get(setting);
+  return zonesBySetting.getOrInsertComputed(setting, () => databaseZone(setting) ?? localRules()?.zone);
 }
 
 /** Parses the zone that follows a time. Throws RangeError if it is unknown or ambiguous. */

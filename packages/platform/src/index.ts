@@ -1,4 +1,3 @@
-export { shellQuote as shellWord } from '@etcd-agent/protocol/shell-quote';
 export { fallBackTo, ignoreErrors } from './errors/ignore-errors.js';
 export { allocatePage, collectGarbage, trackGarbageBytes } from './files/buffers.js';
 export { FileError, missingAsUndefined, oldestPendingPath } from './files/file-error.js';

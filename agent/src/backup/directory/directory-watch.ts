@@ -1,13 +1,14 @@
 /** Keeps `snapshots.dir` behind the gate, and reports a directory that is hung, unmounted, full or left behind. */
+
 import { resolve } from 'node:path';
 import {
   type DirectoryProbe,
   DirectoryUnavailableError,
   isWithinDirectory,
   probeDirectory,
-  shellWord,
 } from '@etcd-agent/platform';
 import { type MemberSpec, timers } from '@etcd-agent/protocol';
+import { shellQuote } from '@etcd-agent/protocol/shell-quote';
 import type { Healer } from '../../heal/healer.js';
 import type { AgentHost } from '../../host/agent-host.js';
 import { Loop } from '../../host/loop.js';
@@ -152,11 +153,11 @@ function writeProblemOf(directory: string, found: DirectoryProbe): Problem | und
   if (!found.isWritable)
     return {
       reason: `${directory} is not writable`,
-      remedy: `findmnt -T ${shellWord(found.path)}   # if it is ro, remount it; otherwise check the permissions and the agent's sandbox`,
+      remedy: `findmnt -T ${shellQuote(found.path)}   # if it is ro, remount it; otherwise check the permissions and the agent's sandbox`,
     };
   if (found.freeBytes >= freeBytesMin) return undefined;
   return {
     reason: `the file system of ${directory} is full`,
-    remedy: `free up disk space; check usage with: df -h ${shellWord(directory)}`,
+    remedy: `free up disk space; check usage with: df -h ${shellQuote(directory)}`,
   };
 }

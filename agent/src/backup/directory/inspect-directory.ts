@@ -1,4 +1,5 @@
 /** Decides whether a snapshot directory may be used: its file system must respond, and must not be missing. */
+
 import { join } from 'node:path';
 import {
   type DirectoryProbe,
@@ -7,9 +8,9 @@ import {
   fallBackTo,
   ignoreErrors,
   isWithinDirectory,
-  shellWord,
   unmountedInFstab,
 } from '@etcd-agent/platform';
+import { shellQuote } from '@etcd-agent/protocol/shell-quote';
 import * as z from 'zod';
 import type { AgentHost } from '../../host/agent-host.js';
 import { StateFile } from '../../host/state/state-file.js';
@@ -53,7 +54,7 @@ export async function inspectDirectory(
   const record = await file.read();
   const recorded = record?.directory === directory ? record.mountPoint : undefined;
   if (recorded !== undefined && !isWithinDirectory(mountPoint, recorded))
-    throw unmounted(directory, recorded, `rm ${shellWord(file.path)}`);
+    throw unmounted(directory, recorded, `rm ${shellQuote(file.path)}`);
   if (use === 'current' && recorded !== mountPoint)
     await file.save({ directory, mountPoint }).catch(ignoreErrors(FileError));
 }
@@ -66,6 +67,6 @@ function unmounted(directory: string, mountPoint: string, toAccept: string): Dir
   return new DirectoryUnavailableError(
     directory,
     `${mountPoint} is not mounted`,
-    `mount ${shellWord(mountPoint)}   # or, to save snapshots without that mount: ${toAccept}`,
+    `mount ${shellQuote(mountPoint)}   # or, to save snapshots without that mount: ${toAccept}`,
   );
 }

@@ -1,8 +1,10 @@
 /** Finds the snapshots that a change of `snapshots.dir` has left behind. The agent neither moves nor prunes them. */
+
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { FileError, ignoreErrors, missingAsUndefined, shellWord } from '@etcd-agent/platform';
+import { FileError, ignoreErrors, missingAsUndefined } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
+import { shellQuote } from '@etcd-agent/protocol/shell-quote';
 import * as z from 'zod';
 import type { AgentHost } from '../../host/agent-host.js';
 import { StateFile } from '../../host/state/state-file.js';
@@ -64,8 +66,8 @@ async function listLeft(host: Host, spec: MemberSpec, previous: string, current:
 
 /** Names as many snapshots as fit. The next report names the others. */
 function moveCommand(names: readonly string[], previous: string, current: string): string {
-  const target = shellWord(current);
-  let command = `mkdir -p ${target} && cd ${shellWord(previous)} && mv -n -t ${target}`;
+  const target = shellQuote(current);
+  let command = `mkdir -p ${target} && cd ${shellQuote(previous)} && mv -n -t ${target}`;
   for (const [at, name] of names.entries()) {
     const longer = `${command} ${name.replace(/snapshot\.db$/, '*')}`;
     if (at > 0 && longer.length > remedyCharsMax) break;

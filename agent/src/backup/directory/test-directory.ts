@@ -2,15 +2,9 @@
 
 import { randomBytes } from 'node:crypto';
 import { dirname, join } from 'node:path';
-import {
-  FileError,
-  type Files,
-  gatedCall,
-  ignoreErrors,
-  nearestExistingPath,
-  shellWord,
-} from '@etcd-agent/platform';
+import { FileError, type Files, gatedCall, ignoreErrors, nearestExistingPath } from '@etcd-agent/platform';
 import { type AgentMethods, Fault, type RpcResult } from '@etcd-agent/protocol';
+import { shellQuote } from '@etcd-agent/protocol/shell-quote';
 import type { AgentHost } from '../../host/agent-host.js';
 import { explainInaccessible } from '../../host/inaccessible-path.js';
 import { isInPrivateDirectory } from '../snapshots/restore-input.js';
@@ -46,7 +40,7 @@ async function exercise(files: Files, directory: string, scratch: string): Promi
       throw new Fault(
         'failed',
         `cannot ${operation} in ${directory}: ${error.message}`,
-        `correct the mount's options or permissions, or choose another snapshots.dir; on that host: findmnt -T ${shellWord(dirname(scratch))}`,
+        `correct the mount's options or permissions, or choose another snapshots.dir; on that host: findmnt -T ${shellQuote(dirname(scratch))}`,
         { cause: error },
       );
     });

@@ -1,7 +1,7 @@
 /** The diagnosis of `etcd-agent status`. It adds the faults that an agent cannot report to the shared catalog. */
+
 import { isCertificateReadFailure, quorum } from '@etcd-agent/etcd';
 import type { ExpiryStatus } from '@etcd-agent/pki';
-import { shellWord } from '@etcd-agent/platform';
 import {
   certificateUse,
   commandAction,
@@ -24,6 +24,7 @@ import {
   waitAction,
   wrongPeerUrlProblem,
 } from '@etcd-agent/protocol';
+import { shellQuote } from '@etcd-agent/protocol/shell-quote';
 import { retirementAdvice } from '../../host/state/retirement.js';
 import type { MemberProbe, StatusFacts } from './facts.js';
 import { type ClusterHealth, isMemberResponding, type MemberHealth } from './health.js';
@@ -245,7 +246,7 @@ function memberProblems(host: HostState): Problem[] {
     .filter((name) => !host.probes.some((probe) => probe.node === name && cannotReadCertificate(probe)));
   if (hosts.length === 0) return problems;
   const logFile = hosts.includes(node) ? host.etcdLog : undefined;
-  const evidence = logFile === undefined ? {} : { log: `tail -n 100 ${shellWord(logFile)}` };
+  const evidence = logFile === undefined ? {} : { log: `tail -n 100 ${shellQuote(logFile)}` };
   const unexplained = problemOf('memberUnhealthy', {
     nodes: hosts,
     severity: 'warning',

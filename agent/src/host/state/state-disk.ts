@@ -1,6 +1,8 @@
 /** Detects that the agent cannot write to its own directories. */
+
 import { access, constants } from 'node:fs/promises';
-import { linuxFiles, shellWord } from '@etcd-agent/platform';
+import { linuxFiles } from '@etcd-agent/platform';
+import { shellQuote } from '@etcd-agent/protocol/shell-quote';
 import type { AgentConfig } from '../config.js';
 import { explainInodeShortage } from '../inode-shortage.js';
 
@@ -26,7 +28,7 @@ async function checkDisk(directory: string): Promise<UnusableDisk | undefined> {
     (error: NodeJS.ErrnoException) => error.code === 'EROFS',
   );
   const disk = `the file system of ${directory}`;
-  const path = shellWord(directory);
+  const path = shellQuote(directory);
   // A remount does not reach the mount namespace of a running agent.
   if (isReadOnly)
     return {

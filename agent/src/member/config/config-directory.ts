@@ -1,4 +1,5 @@
 /** Lets etcd reach its files in /etc/etcd, without removing the access of other programs that keep files there. */
+
 import { join } from 'node:path';
 import {
   FileError,
@@ -6,9 +7,9 @@ import {
   type Files,
   firstForbiddenDirectory,
   ignoreErrors,
-  shellWord,
 } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
+import { shellQuote } from '@etcd-agent/protocol/shell-quote';
 import { type AgentHost, etcdAccount } from '../../host/agent-host.js';
 import { etcdFilePermissions } from './etcd-access.js';
 
@@ -31,7 +32,7 @@ export async function prepareConfigDirectory(host: AgentHost): Promise<void> {
       throw new Fault(
         'refused',
         `user ${account.name} needs access to ${directory}, and opening it to all users would expose ${exposed}`,
-        `on this node: chmod o-rwx ${shellWord(exposed)}   # then run the same command again`,
+        `on this node: chmod o-rwx ${shellQuote(exposed)}   # then run the same command again`,
       );
   }
   if (next.mode !== status.mode || next.uid !== status.uid || next.gid !== status.gid)

@@ -38,7 +38,7 @@ describe('a printed command', () => {
 
   it('includes the given --state, quoted for the shell', () => {
     setStateFlag("/srv/ann's test");
-    expect(`${coordinator()} status`).toBe(`coordinator --state '/srv/ann'\\''s test' status`);
+    expect(`${coordinator()} status`).toBe(`coordinator --state '/srv/ann'"'"'s test' status`);
   });
 
   it('gets --state in text from an agent, only in commands that need it', () => {
@@ -68,7 +68,7 @@ describe('a printed command', () => {
       'coordinator snapshot prune --keep 20 --max-age=90d --yes',
     );
     expect(rerun('restore', "ann's.db", '--without', 'etcd2', '-y', '--confirm', 'other')).toBe(
-      "coordinator restore 'ann'\\''s.db' --without etcd2 --yes",
+      `coordinator restore 'ann'"'"'s.db' --without etcd2 --yes`,
     );
     expect(rerun('data', 'delete', '--', '-x', '--yes')).toBe('coordinator data delete --yes -- -x --yes');
     setStateFlag('TEST');

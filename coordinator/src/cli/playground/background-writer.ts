@@ -62,14 +62,11 @@ class Writer implements BackgroundWriter {
   ) {}
 
   async start(): Promise<void> {
-    let onStarted = () => {};
-    const first = new Promise<void>((resolve) => {
-      onStarted = resolve;
-    });
-    this.running = this.run(onStarted).finally(() => {
+    const started = Promise.withResolvers<void>();
+    this.running = this.run(started.resolve).finally(() => {
       for (const admin of this.admins) admin.close();
     });
-    await Promise.race([first, this.running]);
+    await Promise.race([started.promise, this.running]);
   }
 
   count(): number {

@@ -3,9 +3,11 @@
  * then kills one member, deletes that member's data and shows the repair. Finally, it verifies that no acknowledged
  * write was lost, undoes an accidental delete and cleans up.
  */
+
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { nextStep } from '../../base/advice/next-step.js';
 import { coordinatorExecutable } from '../../base/advice/user-shell.js';
 import { type CommandContext, silentContext } from '../../base/context.js';
@@ -122,7 +124,7 @@ async function show(
   let written: BackgroundWriterResult | undefined;
   try {
     const repair = await breakAndFollow(run, () => writer.count());
-    await pause(steadyStateMs);
+    await sleep(steadyStateMs);
     written = await writer.stop();
     return await summary(run, repair, written);
   } finally {
@@ -133,7 +135,7 @@ async function show(
 type Repair = Awaited<ReturnType<typeof breakAndFollow>>;
 
 async function breakAndFollow({ cluster, credentials, dir, signal, report }: Run, writes: () => number) {
-  await pause(steadyStateMs);
+  await sleep(steadyStateMs);
   const at = playgroundPaths(dir);
   const victim = await findFaultTarget(
     'follower',
@@ -214,8 +216,4 @@ async function summary(
     ].join('\n'),
     exit: missing.length === 0 && undo.restored === undo.deleted ? 'ok' : 'failed',
   };
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -2,6 +2,7 @@
  * Reports an agent's repair events until its etcd member is healthy. Health is checked directly against etcd: the
  * member must appear in the member list as a voter and must serve a linearizable read.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isSameProcess, type ProcessIdentity } from '@etcd-agent/platform';
 import type { HealStatus } from '@etcd-agent/protocol';
 import { nextStep } from '../../base/advice/next-step.js';
@@ -99,7 +100,7 @@ export async function followHealing(options: FollowHealingOptions): Promise<Heal
         link?.close();
         link = undefined;
       }
-      await new Promise((resolve) => setTimeout(resolve, pollMs));
+      await sleep(pollMs);
     }
   } finally {
     link?.close();

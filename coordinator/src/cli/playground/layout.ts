@@ -10,9 +10,9 @@ import {
   linuxFiles,
   type ProcessIdentity,
   readMounts,
-  shellWord,
 } from '@etcd-agent/platform';
 import * as z from 'zod';
+import { shellQuote } from '../../base/advice/shell-quote.js';
 import { Failure } from '../../base/failure.js';
 
 const processSchema = z.strictObject({ pid: z.int(), startTicks: z.int(), bootId: z.string() });
@@ -101,7 +101,7 @@ export async function markForDeletion(path: string): Promise<string> {
     throw new Failure({
       exit: 'refused',
       what: `cannot delete ${path}: ${mount.mountPoint} is a mount point`,
-      next: `umount ${shellWord(mount.mountPoint)}   # then run the same command again`,
+      next: `umount ${shellQuote(mount.mountPoint)}   # then run the same command again`,
     });
   const renamed = join(dirname(path), `.etcd-agent-deleted-${randomUUID()}`);
   await linuxFiles.move(path, renamed);

@@ -40,8 +40,7 @@ export function fullHelp(options: readonly Row[]): string {
   // A subcommand follows its parent in the table, and belongs to the same group.
   for (const [name, definition] of Object.entries(definitions)) {
     if ('group' in definition) group = definition.group;
-    if ('examples' in definition)
-      groups.set(group, [...(groups.get(group) ?? []), [name, definition.summary]]);
+    if ('examples' in definition) groups.getOrInsert(group, []).push([name, definition.summary]);
   }
   return `Usage: coordinator [options] COMMAND
 

@@ -23,9 +23,9 @@ type Renew = (link: NodeLink, lease: { readonly id: string; readonly forMs: numb
 class AgentLease {
   isBusy = false;
   isConnected = false;
+  private readonly firstRequest = Promise.withResolvers<void>();
   /** Resolves once the first request has succeeded or failed. */
-  readonly firstRequestSettled: Promise<void>;
-  private onRequestSettled = () => {};
+  readonly firstRequestSettled = this.firstRequest.promise;
   private readonly id = system.randomUUID();
   private readonly released = new AbortController();
   private readonly running: Promise<void>;
@@ -35,9 +35,6 @@ class AgentLease {
     readonly nodeAddress: NodeAddress,
     private readonly renew: Renew,
   ) {
-    this.firstRequestSettled = new Promise((resolve) => {
-      this.onRequestSettled = resolve;
-    });
     this.running = this.run();
   }
 
@@ -51,7 +48,7 @@ class AgentLease {
       // Failures are ignored, because the command reports unreachable agents itself.
       await this.renewUntilReleased().catch(() => {});
       this.isBusy = false;
-      this.onRequestSettled();
+      this.firstRequest.resolve();
       await this.sleep(renewMs);
     }
   }
@@ -67,7 +64,7 @@ class AgentLease {
       while (!this.released.signal.aborted) {
         this.isBusy = await this.renew(link, { id, forMs: leaseMs });
         wasRenewed = true;
-        this.onRequestSettled();
+        this.firstRequest.resolve();
         await this.sleep(this.isBusy ? busyPollMs : renewMs);
       }
       await this.renew(link, { id, forMs: 0 });

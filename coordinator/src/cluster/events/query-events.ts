@@ -1,5 +1,6 @@
 /** Reads or streams events from all agents and merges them in chronological order. */
 
+import { setTimeout as delay } from 'node:timers/promises';
 import { affects, endOf } from '@etcd-agent/protocol';
 import { warning } from '../../base/advice/warning.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
@@ -196,15 +197,6 @@ async function followOne(
   link?.close();
 }
 
-function sleepUnlessAborted(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) return resolve();
-    const end = () => {
-      clearTimeout(timer);
-      signal.removeEventListener('abort', end);
-      resolve();
-    };
-    const timer = setTimeout(end, ms);
-    signal.addEventListener('abort', end);
-  });
+async function sleepUnlessAborted(ms: number, signal: AbortSignal): Promise<void> {
+  await delay(ms, undefined, { signal }).catch(() => {});
 }

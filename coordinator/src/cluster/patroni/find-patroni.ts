@@ -27,7 +27,7 @@ export async function findPatroniClusters(reader: LiveKeyReader): Promise<Patron
       hosts: [...new Set([connUrl, apiUrl].flatMap(hostOf))],
     };
     leases.set(printable(key), stored.lease);
-    members.set(prefix, [...(members.get(prefix) ?? []), member]);
+    members.getOrInsert(prefix, []).push(member);
   });
 
   const values = new Map<string, string>();

@@ -12,7 +12,7 @@ export function preflightNextSteps(findings: readonly PreflightFinding[]): strin
   for (const { node, check, next } of advised) {
     const text = next.includes('\n') ? `\n${next.replace(/^/gm, '  ')}` : ` ${next}`;
     const line = `${check}:${text}`;
-    nodes.set(line, (nodes.get(line) ?? new Set()).add(node));
+    nodes.getOrInsert(line, new Set()).add(node);
   }
   return [...nodes].map(([line, names]) => `${[...names].join(', ')} ${line}`);
 }

@@ -1,8 +1,9 @@
 /** Inspects the hosts over ssh. Changes nothing, and works without a state directory. */
+
 import { acceptsConnections } from '@etcd-agent/platform';
+import pMap from 'p-map';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { mapInParallel } from '../../base/in-parallel.js';
 import { combineNodeFailures } from '../../cluster/link/connect.js';
 import { readNodeRecord } from '../../cluster/link/node-records.js';
 import type { Cluster } from '../../cluster/record/open-cluster.js';
@@ -43,8 +44,11 @@ export async function inspectHosts(
 ): Promise<HostSetupPlan[]> {
   const results = await progress.phase('Inspect the hosts', () =>
     cancellation.abortable((signal) =>
-      mapInParallel(targets, request.parallel, (target) =>
-        inspectHost(target, request, stored, signal).catch((error: unknown) => hostFailure(target, error)),
+      pMap(
+        targets,
+        (target) =>
+          inspectHost(target, request, stored, signal).catch((error: unknown) => hostFailure(target, error)),
+        { concurrency: request.parallel },
       ),
     ),
   );

@@ -7,8 +7,8 @@ import {
   FileError,
   fallBackTo,
   ignoreErrors,
-  shellWord,
 } from '@etcd-agent/platform';
+import { shellQuote } from '@etcd-agent/protocol/shell-quote';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { fileVersion } from '../../../host/cached-files.js';
 import { Mutex } from '../../../host/mutex.js';
@@ -180,7 +180,7 @@ export class DatabaseCheck {
     return {
       kind: 'damaged',
       reason,
-      override: `touch ${shellWord(damageOverrideFile(dataDir))}${start}`,
+      override: `touch ${shellQuote(damageOverrideFile(dataDir))}${start}`,
       ...(verdict.hasBadBlock && { hasBadBlock: true }),
     };
   }

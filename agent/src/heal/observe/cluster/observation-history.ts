@@ -71,7 +71,7 @@ export class ObservationHistory {
     // If the agent itself was stalled, ignore the start times in `fromMs`. Otherwise, the stall would be counted as an
     // etcd outage.
     const sinceMs = (name: string) => (hasGap ? nowMs : (fromMs[name] ?? nowMs));
-    for (const name of names) if (!this.since.has(name)) this.since.set(name, sinceMs(name));
+    for (const name of names) this.since.getOrInsertComputed(name, sinceMs);
     // Report at least 1 ms, because a duration of 0 would mean that the condition is false.
     return Object.fromEntries(names.map((name) => [name, Math.max(1, nowMs - this.since.get(name)!)]));
   }

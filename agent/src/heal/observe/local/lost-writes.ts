@@ -2,9 +2,11 @@
  * Compares the local WAL with the running cluster's log. The cluster can lack committed entries if a member with a
  * reverted disk formed a quorum with one that lagged, or after `--force-new-cluster`.
  */
+
 import { EtcdError } from '@etcd-agent/etcd';
-import { FileError, ignoreErrors, shellWord } from '@etcd-agent/platform';
+import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
+import { shellQuote } from '@etcd-agent/protocol/shell-quote';
 import * as z from 'zod';
 import type { AgentHost } from '../../../host/agent-host.js';
 import { StateFile } from '../../../host/state/state-file.js';
@@ -190,7 +192,7 @@ export class LostWritesCheck {
   }
 
   private lost(why: string): LogVerdict {
-    const override = `rm -f ${shellWord(this.host.paths.lostWrites)} && systemctl restart etcd-agent`;
+    const override = `rm -f ${shellQuote(this.host.paths.lostWrites)} && systemctl restart etcd-agent`;
     return { kind: 'lost', why, override };
   }
 }

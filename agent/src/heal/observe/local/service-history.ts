@@ -1,7 +1,9 @@
 /** Tracks the local etcd service: its failed starts, its crashes and the time it has spent in its current state. */
+
 import type { MemberId } from '@etcd-agent/etcd';
-import { type ServiceExit, type ServiceState, shellWord } from '@etcd-agent/platform';
+import { type ServiceExit, type ServiceState } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
+import { shellQuote } from '@etcd-agent/protocol/shell-quote';
 import type { AgentHost } from '../../../host/agent-host.js';
 import type { CrashFacts, ExitFacts, LocalEtcdState, ServiceFacts } from '../../plan/observed-state.js';
 import { crashFacts, noCrashes, serviceFacts } from './local-facts.js';
@@ -65,7 +67,7 @@ export class ServiceHistory {
     this.crashes = crashes ?? { ...this.crashes, retryInMs: undefined };
     // The unit has Type=notify, so systemd knows that etcd has served even if this agent started later.
     const wasReady = services.kind === 'systemd' && state.kind === 'active';
-    const override = `echo >${shellWord(paths.diskVerified)} && systemctl start --no-block etcd`;
+    const override = `echo >${shellQuote(paths.diskVerified)} && systemctl start --no-block etcd`;
     this.isStartRequested =
       service.isStartWaiting === true || (this.isStartRequested && state.kind === 'activating');
     return {

@@ -8,7 +8,7 @@ export function groupByHash(
 ): MemberId[][] {
   const groups = new Map<string, MemberId[]>();
   for (const { id, hash } of hashes.toSorted((a, b) => (a.id < b.id ? -1 : 1)))
-    groups.set(hash, [...(groups.get(hash) ?? []), id]);
+    groups.getOrInsert(hash, []).push(id);
   return [...groups.values()].sort((a, b) => b.length - a.length);
 }
 

@@ -9,6 +9,6 @@ it('text after a suggested command is a shell comment, so pasting it adds no pre
   const { notes } = deletedKeysView([], saved, end, { command: 'coordinator data delete /x', seconds: 1 });
   expect(String(notes?.[0])).toBe('next: coordinator data delete /x   # deletes the remaining keys');
   expect(undoDeletionNotes(saved)[0]).toMatch(
-    /^undo: coordinator restore '\/srv\/ann'\\''s\.db' {3}# restores all data /,
+    /^undo: coordinator restore '\/srv\/ann'"'"'s\.db' {3}# restores all data /,
   );
 });

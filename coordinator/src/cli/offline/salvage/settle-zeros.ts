@@ -50,5 +50,5 @@ async function replicatedZeros(findings: Findings): Promise<ZeroedRecord[]> {
         if (matches?.[at] === 'same' && areIndependent(database, other, findings)) same.add(record);
       }
     }
-  return [...same].filter((record) => !different.has(record));
+  return [...same.difference(different)];
 }

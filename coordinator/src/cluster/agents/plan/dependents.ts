@@ -42,7 +42,7 @@ export function dependentUnitWarnings(
     const removal = `removing the member stops ${unitNames(running)}, which cannot start without it`;
     if (removed.includes(node)) stopped.push(`on ${node}, ${removal}`);
     const effects = removed.includes(node) ? [removal] : dependentUnitEffects(running);
-    for (const effect of effects) nodesByEffect.set(effect, [...(nodesByEffect.get(effect) ?? []), node]);
+    for (const effect of effects) nodesByEffect.getOrInsert(effect, []).push(node);
   }
   if (stopped.length > 0)
     refuseHarm(

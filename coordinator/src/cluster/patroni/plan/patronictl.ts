@@ -40,7 +40,7 @@ export function patronictlCommands(command: string, prefixes: readonly string[],
   const scopes = new Map<string, string[]>();
   for (const prefix of prefixes) {
     const body = commandLine(command, prefix, '"$scope"', options);
-    scopes.set(body, [...(scopes.get(body) ?? []), shellQuote(parsePatroniPrefix(prefix).scope)]);
+    scopes.getOrInsert(body, []).push(shellQuote(parsePatroniPrefix(prefix).scope));
   }
   return [...scopes].map(([body, names]) => `for scope in ${names.join(' ')}; do ${body}; done`);
 }

@@ -3,11 +3,12 @@
  * `snapshotCount` would be faster but requires a restart, which would upgrade etcd prematurely if the new package is
  * already installed.
  */
+
 import { agentKeyPrefix } from '@etcd-agent/etcd';
+import pMap from 'p-map';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
-import { mapInParallel } from '../../../base/in-parallel.js';
 import { throttleByPercent } from '../../../base/progress.js';
 import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
@@ -52,7 +53,7 @@ export async function shortenRaftLogs(
       try {
         for (let written = 0; written < writesMax; written += writesPerRound) {
           reportProgress(written, writesMax);
-          await mapInParallel(round, concurrentWrites, (number) => admin.put(key, number));
+          await pMap(round, (number) => admin.put(key, number), { concurrency: concurrentWrites });
           if ((await longLogs(connections)).length === 0) return;
         }
       } finally {

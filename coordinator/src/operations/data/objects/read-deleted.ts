@@ -62,7 +62,7 @@ export async function readDeletedObjects(
     });
   const resolved = { ...request, deleted, only };
   const selected = selectMembers(members, resolved);
-  const roots = [...kubernetes.indexBy(members, (member) => [member.root])].map(([name, family]) => ({
+  const roots = [...Map.groupBy(members, (member) => member.root)].map(([name, family]) => ({
     name,
     objects: family.filter((member) => selected.has(member)).length,
   }));

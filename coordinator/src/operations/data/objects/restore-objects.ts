@@ -63,7 +63,7 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeyRestoreResult
   outline({ objects, risks, hazard, rewrites }: Plan): ChangeOutline {
     const { target, cluster, source, sourceRevision, deleted } = this.selection;
     const { name } = cluster.topology;
-    const byKind = kubernetes.indexBy(objects.filter(kubernetes.isRestored), ({ kind }) => [kind]);
+    const byKind = Map.groupBy(objects.filter(kubernetes.isRestored), ({ kind }) => kind);
     const origin = target.kind === 'objects' ? '' : ` from ${describeRestoreSource(this.selection)}`;
     const what = `${describeTarget(target)} in ${name}${origin}`;
     const steps = [...byKind].map(([kind, { length }]) => `restore ${kind} (${length})`);

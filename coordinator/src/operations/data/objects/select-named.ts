@@ -106,7 +106,7 @@ function unambiguous<Match extends { readonly name: string }>(
   typed: string,
   options: UndoOptions,
 ): readonly Match[] {
-  const byName = kubernetes.indexBy(matches, ({ name }) => [name]);
+  const byName = Map.groupBy(matches, ({ name }) => name);
   const exact = byName.get(kubernetes.normalizeObjectName(typed));
   if (exact !== undefined || byName.size <= 1) return exact ?? matches;
   throw new Failure({

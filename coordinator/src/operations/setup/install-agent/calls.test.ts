@@ -2,16 +2,18 @@
  * Checks the exact command for each step. Topology values must never reach a shell, and secrets must never be passed as
  * arguments.
  */
+
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { buildHostSshCalls } from './calls.js';
 import { errorOutputLinesMax } from './install-host.js';
 import type { LocalPackage } from './plan/plan.js';
-import { checkedRemoteArgs, quoteForDisplay } from './remote-shell.js';
+import { checkedRemoteArgs } from './remote-shell.js';
 import * as scripts from './scripts.js';
 import { formatSshCall, manualSshCommand, type SshSettings } from './ssh.js';
 
@@ -199,13 +201,13 @@ function installed(by: string, text: string, script = scripts.installScript) {
 
 it('displayed commands are quoted so that they can be pasted into a shell', () => {
   for (const word of ['plain', "it's", 'a b', '$(id)', '`x`', 'ümlaut', '']) {
-    expect(execFileSync('sh', ['-c', `printf %s ${quoteForDisplay(word)}`], { encoding: 'utf8' })).toBe(word);
+    expect(execFileSync('sh', ['-c', `printf %s ${shellQuote(word)}`], { encoding: 'utf8' })).toBe(word);
   }
   expect(formatSshCall(calls.token())).toMatch(/enrol --token-file - {4}# the join token/);
 });
 
 it('the suggested manual ssh command has the options that were used', () => {
   expect(manualSshCommand('h', settings)).toBe(
-    `ssh -F '/home/ann/my config'\\''s' -o ProxyJump=bastion -o User=ann h`,
+    `ssh -F '/home/ann/my config'"'"'s' -o ProxyJump=bastion -o User=ann h`,
   );
 });

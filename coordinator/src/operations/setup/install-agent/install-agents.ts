@@ -2,9 +2,9 @@
 
 import { createHash } from 'node:crypto';
 import { hostname } from 'node:os';
+import pMap from 'p-map';
 import type { CommandContext } from '../../../base/context.js';
 import type { Failure } from '../../../base/failure.js';
-import { mapInParallel } from '../../../base/in-parallel.js';
 import { showNotice } from '../../../base/notices.js';
 import { phaseWithResults } from '../../../base/progress.js';
 import {
@@ -57,12 +57,16 @@ export function installAgentsChange(
     async observe() {
       const context = await contextOf(await openCluster(stateDir), given);
       const hosts = await progress.phase(`Inspect ${hostCount}`, () =>
-        mapInParallel(targets, parallel, async (target) => ({
-          target,
-          observation: await observeHost(target, context).catch((error: unknown) =>
-            hostFailure(target, error),
-          ),
-        })),
+        pMap(
+          targets,
+          async (target) => ({
+            target,
+            observation: await observeHost(target, context).catch((error: unknown) =>
+              hostFailure(target, error),
+            ),
+          }),
+          { concurrency: parallel },
+        ),
       );
       return { ...context, hosts };
     },
@@ -77,15 +81,19 @@ export function installAgentsChange(
         let finished = 0;
         const report: AgentInstallContext['report'] = ({ name }, activity) =>
           note(`${name}: ${activity} (${finished} of ${hosts.length} done)`);
-        return mapInParallel(hosts, parallel, async (host) => {
-          const outcome = await installAsStep(host, { ...context, report }, operation);
-          finished += 1;
-          const { nodeAddress } = host.target;
-          if (outcome.failure !== undefined && context.signal.aborted)
-            showNotice(`${nodeAddress.name}: interrupted; a running package manager continues`);
-          else report(nodeAddress, outcome.failure === undefined ? 'done' : 'failed');
-          return { target: host.target, outcome };
-        });
+        return pMap(
+          hosts,
+          async (host) => {
+            const outcome = await installAsStep(host, { ...context, report }, operation);
+            finished += 1;
+            const { nodeAddress } = host.target;
+            if (outcome.failure !== undefined && context.signal.aborted)
+              showNotice(`${nodeAddress.name}: interrupted; a running package manager continues`);
+            else report(nodeAddress, outcome.failure === undefined ? 'done' : 'failed');
+            return { target: host.target, outcome };
+          },
+          { concurrency: parallel },
+        );
       }),
     audit: (results) => ({
       outcome: results.every(({ outcome }) => outcome.failure === undefined) ? 'ok' : 'failed',

@@ -1,9 +1,10 @@
 /** Generates the instructions for installing the agent manually, without ssh. Performs no I/O. */
+
 import { basename } from 'node:path';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import type { DesiredHostState, LocalPackage } from './plan/plan.js';
-import { quoteForDisplay } from './remote-shell.js';
 
 /**
  * Returns manual installation instructions that can be pasted into a shell. There are three commands per host, with
@@ -39,7 +40,7 @@ function installLines(source: DesiredHostState['source']): string[] {
 }
 
 function installLine({ kind, path }: LocalPackage): string {
-  const file = quoteForDisplay(`./${basename(path)}`);
+  const file = shellQuote(`./${basename(path)}`);
   // Disable the repositories: none is needed, and an unreachable one would make dnf fail.
   return kind === 'deb' ? `apt-get install -y ${file}` : `dnf install -y --disablerepo='*' ${file}`;
 }

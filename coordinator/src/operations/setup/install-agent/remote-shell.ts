@@ -12,8 +12,3 @@ export function checkedRemoteArgs(words: readonly string[]): readonly string[] {
   }
   return words;
 }
-
-/** Quotes an argument for a POSIX shell, for use in commands that the operator may copy. */
-export function quoteForDisplay(word: string): string {
-  return plainWord.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
-}

@@ -1,9 +1,10 @@
 /** Translates ssh errors into actionable messages. Performs no I/O. */
+
 import { describeProgramResult, type ProgramResult } from '@etcd-agent/platform';
 import { manualInstallAdvice } from '../../../base/advice/refusals.js';
 import { rerunToResumeAdvice } from '../../../base/advice/retry.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { Failure, type FailureDetails } from '../../../base/failure.js';
-import { quoteForDisplay } from './remote-shell.js';
 
 /** The exit status that ssh uses for its own errors. */
 const sshStatus = 255;
@@ -151,7 +152,5 @@ function problemOf({ stdout, stderr }: ProgramResult): (typeof errorPatterns)[nu
 function removeKeyCommand(host: string, stderr: string): string {
   const name = /host key for (\S+) has changed/i.exec(stderr)?.[1] ?? host;
   const file = /^Offending \S+ key in (.+):\d+\r?$/m.exec(stderr)?.[1];
-  return ['ssh-keygen', ...(file === undefined ? [] : ['-f', file]), '-R', name]
-    .map(quoteForDisplay)
-    .join(' ');
+  return ['ssh-keygen', ...(file === undefined ? [] : ['-f', file]), '-R', name].map(shellQuote).join(' ');
 }

@@ -3,9 +3,11 @@
  * only the options needed for unattended, parallel use. Password authentication is not supported, and host keys are
  * always verified.
  */
+
 import { readFile } from 'node:fs/promises';
 import type { ProgramResult } from '@etcd-agent/platform';
-import { checkedRemoteArgs, quoteForDisplay } from './remote-shell.js';
+import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { checkedRemoteArgs } from './remote-shell.js';
 import { runOverSharedConnection } from './shared-connection.js';
 
 export interface SshSettings {
@@ -144,15 +146,15 @@ export function manualSshCommand(host: SshHost, { options, configFile, user }: S
     ...(configFile === undefined ? [] : ['-F', configFile]),
     ...[...options, ...(user === undefined ? [] : [`User=${user}`])].flatMap((option) => ['-o', option]),
   ];
-  return ['ssh', ...given, host].map(quoteForDisplay).join(' ');
+  return ['ssh', ...given, host].map(shellQuote).join(' ');
 }
 
 /** Formats a call for pasting into a shell, where it opens its own connection. A script becomes a here-document. */
 export function formatSshCall({ connection, command, input }: SshCall): string {
-  const line = ['ssh', ...connection, ...command].map(quoteForDisplay).join(' ');
+  const line = ['ssh', ...connection, ...command].map(shellQuote).join(' ');
   switch (input.kind) {
     case 'file':
-      return `${line} <${quoteForDisplay(input.path)}`;
+      return `${line} <${shellQuote(input.path)}`;
     case 'script':
       return `${line} <<'SCRIPT'\n${input.text}SCRIPT`;
     case 'joinToken':

@@ -1,6 +1,5 @@
 /** Tests host selection and the rejection of invalid hosts. */
 import { expect, it } from 'vitest';
-import { mapInParallel } from '../../../base/in-parallel.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import { parseTopology } from '../../../store/topology/read.js';
 import { threeNodeTopology } from '../../../testing/topologies.js';
@@ -50,20 +49,6 @@ it('host key checking cannot be disabled', () => {
     );
   }
   expect(() => checkedSshOptions(['Port'])).toThrow('KEY=VALUE');
-});
-
-it('parallel tasks respect the concurrency limit, and results keep the input order', async () => {
-  let now = 0;
-  let most = 0;
-  const outcomes = await mapInParallel([3, 1, 2, 0], 2, async (n) => {
-    now += 1;
-    most = Math.max(most, now);
-    await new Promise((resolve) => setTimeout(resolve, n));
-    now -= 1;
-    return n * 10;
-  });
-  expect(outcomes).toEqual([30, 10, 20, 0]);
-  expect(most).toBe(2);
 });
 
 it('manual installation prints three commands per host, with no secrets', () => {

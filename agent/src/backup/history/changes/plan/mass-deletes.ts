@@ -30,12 +30,9 @@ function isBatch({ keys, prefixDepth }: AttributedChangeRow): boolean {
 }
 
 function bySimilarRequests(run: Rows): Rows[] {
-  const groups = new Map<string, AttributedChangeRow[]>();
-  for (const row of run) {
-    const kind = JSON.stringify([row.user, row.isExpiry, row.prefixDepth, isBatch(row)]);
-    if (!groups.has(kind)) groups.set(kind, []);
-    groups.get(kind)!.push(row);
-  }
+  const groups = Map.groupBy(run, (row) =>
+    JSON.stringify([row.user, row.isExpiry, row.prefixDepth, isBatch(row)]),
+  );
   return [...groups.values()];
 }
 

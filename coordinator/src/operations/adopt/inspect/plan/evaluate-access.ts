@@ -24,7 +24,7 @@ export function* evaluateAccessSecurity(
       ...leafCertificates(member, 'client'),
       ...leafCertificates(member, 'peer'),
     ]))
-      holders.set(sha256, [...(holders.get(sha256) ?? []), member]);
+      holders.getOrInsert(sha256, []).push(member);
   for (const [sha256, sharing] of holders)
     if (sharing.length > 1)
       yield inspectionFinding(

@@ -85,7 +85,7 @@ export function planTakeover(
     const dropped =
       losses.dropped.length === 0 ? [] : [`these settings are not kept: ${losses.dropped.join(', ')}`];
     for (const text of nodes.includes(node) ? [...check.warnings, ...dropped] : [])
-      warnings.set(text, [...(warnings.get(text) ?? []), node]);
+      warnings.getOrInsert(text, []).push(node);
   }
   refuseTakeoverProblems(problems);
   if (nodes.length > 0) refuseDowntime(members.length, request.allowDowntime);
