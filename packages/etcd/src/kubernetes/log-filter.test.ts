@@ -23,9 +23,9 @@ test('the old history is read only when the listing reaches it, and its cascade 
   const filter = new LogFilter('/registry/', () => false);
   await filter.open(readAt);
   await filter.readPast(readAt, writes.length);
-  expect(filter.absorbs(deletionOf(pod, 4))).toBe(false);
+  expect(filter.isPartOfDeletion(deletionOf(pod, 4))).toBe(false);
   await filter.readPast(readAt, 4);
-  expect(filter.absorbs(deletionOf(pod, writes.length))).toBe(false);
-  expect(filter.absorbs(deletionOf(pod, 4))).toBe(true);
-  expect(filter.listedCascades()).toMatchObject([{ revision: 3, objects: 2, isComplete: true }]);
+  expect(filter.isPartOfDeletion(deletionOf(pod, writes.length))).toBe(false);
+  expect(filter.isPartOfDeletion(deletionOf(pod, 4))).toBe(true);
+  expect(filter.find(3)).toMatchObject({ revision: 3, objects: 2, isComplete: true });
 });

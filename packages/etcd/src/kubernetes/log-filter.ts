@@ -27,7 +27,6 @@ export class LogFilter {
   hasFoundRoutine = false;
   private families = new Map<ObjectRemoval, Family>();
   private byKey = new Map<string, ObjectRemoval[]>();
-  private readonly listed = new Set<ObjectRemoval>();
   private cascades: DeletionCascades | undefined;
   /** Longest first, because one root may be inside another. */
   private roots: string[] = [];
@@ -99,14 +98,6 @@ export class LogFilter {
     return true;
   }
 
-  /** Like `isPartOfDeletion`, for older coordinators, which know only the `listedCascades`. */
-  absorbs(change: StoredChange): boolean {
-    const path = this.pathOf(change);
-    const origin = path && this.cascades?.originOf(path, change.revision);
-    if (origin !== undefined) this.listed.add(origin);
-    return origin !== undefined;
-  }
-
   /** Whether one of the `deletions` stands for the change, or it is part of a routine one. Call `readPast` first. */
   isPartOfDeletion(change: StoredChange): boolean {
     const path = this.pathOf(change);
@@ -155,11 +146,6 @@ export class LogFilter {
           revision === null ||
           (revision <= each.lastRevision && (revision >= each.revision || !each.isComplete)),
       );
-  }
-
-  /** Newest first. */
-  listedCascades(): DeletionCascade[] {
-    return [...this.listed].map((origin) => this.cascades!.describe(origin));
   }
 
   private addRoot(root: string | undefined): void {
