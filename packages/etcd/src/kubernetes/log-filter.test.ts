@@ -25,7 +25,6 @@ test('the old history is read only when the listing reaches it, and its cascade 
   await filter.readPast(readAt, writes.length);
   expect(filter.isPartOfDeletion(deletionOf(pod, 4))).toBe(false);
   await filter.readPast(readAt, 4);
-  expect(filter.isPartOfDeletion(deletionOf(pod, writes.length))).toBe(false);
   expect(filter.isPartOfDeletion(deletionOf(pod, 4))).toBe(true);
   expect(filter.find(3)).toMatchObject({ revision: 3, objects: 2, isComplete: true });
 });

@@ -1,7 +1,7 @@
 /** Tracks the local etcd service: its failed starts, its crashes and the time it has spent in its current state. */
 
 import type { MemberId } from '@etcd-agent/etcd';
-import { type ServiceExit, type ServiceState } from '@etcd-agent/platform';
+import type { ServiceExit, ServiceState } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { shellQuote } from '@etcd-agent/protocol/shell-quote';
 import type { AgentHost } from '../../../host/agent-host.js';
