@@ -26,5 +26,5 @@ test('the old history is read only when the listing reaches it, and its cascade 
   expect(filter.isPartOfDeletion(deletionOf(pod, 4))).toBe(false);
   await filter.readPast(readAt, 4);
   expect(filter.isPartOfDeletion(deletionOf(pod, 4))).toBe(true);
-  expect(filter.find(3)).toMatchObject({ revision: 3, objects: 2, isComplete: true });
+  expect(filter.deletions(0, 5)).toMatchObject([{ first: 3, last: 3 }]);
 });
