@@ -23,12 +23,20 @@ timeout 60 sh -c 'until grep -qs "Starting s3 server" s3.log; do sleep 0.2; done
 /** Unlike `playground up`, this does not wait until every member is healthy. */
 const startAgentsOnly = `
 agents=
-trap 'kill $agents; wait; coordinator playground down --dir playground' EXIT
+trap 'kill $agents || true; wait; coordinator playground down --dir playground' EXIT
 for config in playground/etcd?/agent.yaml; do
   sed -i "s|^etcdBinary:.*|etcdBinary: $ETCD|" $config
   setpriv --pdeathsig KILL "$NODE" "$AGENT" run --config $config >> agents.log 2>&1 &
   agents="$agents $!"
 done`;
+
+const waitForAgents = `timeout 120 sh -c 'until [ $(grep -c listening agents.log) -ge 3 ]; do sleep 0.2; done'`;
+const waitUntilHealthy =
+  'for attempt in $(seq 60); do coordinator health > /dev/null 2>&1 && break; sleep 1; done';
+
+/** A drain lasts at most seven days, so this moves the stored times to the present. */
+const renewDrain = `
+sed -i -E "s/20[0-9-]+T[0-9:]+/$(date -u +%FT%T)/g; s/(until[^0-9]+)[0-9-]+T[0-9:]+/\\\\1$(date -ud tomorrow +%FT%T)/" playground/etcd?/agent/drain.json`;
 
 test.runIf(isRoot)(
   'a cluster, state export and snapshot saved by an earlier release (storage format 1) still work',
@@ -56,6 +64,35 @@ echo "restored: $("$ETCDCTL" get key/ --prefix --print-value-only | tr '\\n' ' '
     expect(stdout).toContain('the WAL that was in the data dir is gone');
     expect(stdout).toContain('restored: value-1 value-2 value-3 after-repair');
     expect(stdout).toMatch(/imported: Cluster playground/);
+  },
+);
+
+test.runIf(isRoot)(
+  'with format 1, commands advise the certificate renewal and the etcd restart that monitoring needs',
+  { tags: 'extended' },
+  () => {
+    const stdout = runFixture(
+      1,
+      '3.4.23',
+      `
+    port=$(sed -n 's/^listen: .*:\\([0-9]*\\).*/\\1/p' playground/etcd0/agent.yaml)
+    scrape() {
+      curl -s -o metrics -w '%{http_code}' --connect-to ::127.0.0.1: --cacert monitoring/ca.pem \\
+        --cert monitoring/monitor.pem --key monitoring/monitor-key.pem https://etcd-agent.invalid:$port/metrics
+    }
+    ${waitUntilHealthy}
+    coordinator monitoring export monitoring || test $? = 3
+    echo "exported: $(scrape)"
+    coordinator certs renew --due
+    echo "renewed: $(scrape)"
+    coordinator certs revoke monitor/prometheus --yes
+    echo "revoked: $(scrape)"
+  `,
+      { AGENT: programPaths.agent },
+      startAgentsOnly,
+    );
+    expect(stdout).toMatch(/certs renew --due.*^exported: 000$/ms);
+    expect(stdout).toMatch(/^renewed: 200$.*restart --pending.*^revoked: 403$/ms);
   },
 );
 
@@ -469,6 +506,7 @@ test.runIf(isRoot)(
 
 test.runIf(isRoot)(
   "format 15 opens with the agents' copies of the state, and its outdated directory takes a colleague's certificate",
+  { tags: 'extended' },
   () => {
     const stdout = runFixture(
       15,
@@ -476,7 +514,7 @@ test.runIf(isRoot)(
       `
     keys() (eval "$(coordinator env)"; "$ETCDCTL" get key/ --prefix --print-value-only | xargs)
     clients() { coordinator "$@" certs list | grep -Eo '^(first|second|third)' | sort | xargs; }
-    for attempt in $(seq 60); do coordinator health > /dev/null 2>&1 && break; sleep 1; done
+    ${waitUntilHealthy}
     echo "keys: $(keys)"
     coordinator --state sealed state import state.sealed --passphrase-file passphrase
     echo "exported: $(clients --state sealed)"
@@ -503,6 +541,115 @@ test.runIf(isRoot)(
   },
 );
 
+test.runIf(isRoot)('format 16 opens with its drain, past outage, safety snapshot and state history', () => {
+  const stdout = runFixture(
+    16,
+    '3.5.30',
+    `
+    values() (eval "$(coordinator env)"; "$ETCDCTL" get "$1" --prefix --print-value-only | xargs)
+    clients() { coordinator "$@" certs list | grep -Eo '^(first|second|third)' | sort | xargs; }
+    agent() { "$NODE" "$AGENT" "$@" --config playground/etcd2/agent.yaml; }
+    ${waitUntilHealthy}
+    echo "keys: $(values key/)"
+    coordinator restart etcd0 --yes || echo "drained: $?"
+    agent drain --end
+    coordinator monitoring export monitoring
+    port=$(sed -n 's/^listen: .*://p' playground/etcd0/agent.yaml)
+    curl -sS --connect-to ::127.0.0.1: --cacert monitoring/ca.pem --cert monitoring/monitor.pem \\
+      --key monitoring/monitor-key.pem https://etcd-agent.invalid:$port/metrics | grep cluster_outage
+    coordinator snapshot list
+    coordinator data restore deleted/ --from playground-*.snapshot.db --yes
+    echo "undeleted: $(values deleted/)"
+    coordinator --state sealed state import state.sealed --passphrase-file passphrase
+    echo "exported: $(clients --state sealed)"
+    coordinator certs client third --out third
+    coordinator --state colleague state refresh || test $? = 3
+    coordinator --state colleague state import colleague/newer.state --recovery-file rotated.txt
+    echo "shared: $(clients --state colleague)"
+    coordinator backup verify --recovery-file rotated.txt
+    coordinator restore snapshot.db --yes --confirm playground
+    echo "restored: $(values key/)"
+  `,
+    { AGENT: programPaths.agent },
+    `${renewDrain}${startAgentsOnly}`,
+  );
+  expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+  expect(stdout).toMatch(/etcd2 is drained.*^drained: 6$/ms);
+  expect(stdout).toMatch(/^etcd_agent_cluster_outage_end_timestamp_seconds 1799537994/m);
+  expect(stdout).toMatch(/^here .*-rev12\.snapshot\.db /m);
+  expect(stdout).toContain('undeleted: in-the-safety-snapshot\n');
+  expect(stdout).toContain('exported: first second\n');
+  expect(stdout).toContain('shared: first second third\n');
+  expect(stdout).toContain('restored: value-1 value-2 value-3\n');
+});
+
+test.runIf(isRoot)('an unfinished destroy of format 16 completes', { tags: 'extended' }, () => {
+  const stdout = runFixture(
+    '16-destroy',
+    '3.5.30',
+    `
+    ${waitForAgents}
+    coordinator destroy --yes --confirm playground
+    ls -d playground/etcd?/agent/destroyed-*/identity.json playground/etcd?/data.quarantine-destroyed-*/member
+    ls "$COORDINATOR_STATE"/destroyed-*/bootstrap.json recovery.txt.destroyed-*
+    echo "unfinished: $(find playground -name unenrolling -o -path '*/coordinator/destruction.json')."
+  `,
+    { AGENT: programPaths.agent },
+    startAgentsOnly,
+  );
+  expect(stdout).toContain('Cluster playground was destroyed');
+  expect(stdout.match(/^playground\/etcd\d\/.*destroyed-/gm)).toHaveLength(6);
+  expect(stdout).toContain('unfinished: .\n');
+});
+
+const restoreActions = {
+  resumed: { command: 'restore --resume', keys: 'value-1 value-2 value-3' },
+  undone: {
+    command: 'restore undo --yes --confirm playground',
+    keys: 'value-1 value-2 value-3 after-snapshot',
+  },
+};
+
+for (const [fixture, ...actions] of [
+  ['12-restore-begun', 'resumed'],
+  ['12-restore-halfway', 'resumed'],
+  ['12-restore-halfway', 'undone'],
+  ['13-restore-begun', 'resumed', 'undone'],
+  ['13-restore-halfway', 'undone'],
+  ['16-restore-begun', 'resumed'],
+] as const)
+  test.runIf(isRoot)(
+    `the unfinished restore of format ${fixture} is ${actions.join(' and ')} without its snapshot file`,
+    { tags: 'extended' },
+    () => {
+      const steps = actions.map(
+        (action) => `coordinator ${restoreActions[action].command}; echo "${action}: $(keys)"`,
+      );
+      const stdout = runFixture(
+        fixture,
+        '3.5.30',
+        `
+    keys() (eval "$(coordinator env)"; "$ETCDCTL" get key/ --prefix --print-value-only | xargs)
+    ${waitForAgents}
+    coordinator restore snapshot.db --dry-run || echo "refused: $?"
+    rm snapshot.db
+    ${steps.join('\n')}
+    coordinator health
+    coordinator snapshot save snapshot.db --verify
+    coordinator snapshot list
+    echo "mode: $(stat -c %a .)"
+  `,
+        { AGENT: programPaths.agent },
+        // Format 12 set the mode of snapshots.dir to 0700, and the operator has restored it.
+        `chmod 755 .; if [ -d share ]; then mount --bind share share; fi${startAgentsOnly}`,
+      );
+      expect(stdout).toMatch(/a restore has not finished.*^refused: 6$/ms);
+      for (const action of actions) expect(stdout).toContain(`${action}: ${restoreActions[action].keys}\n`);
+      expect(stdout).not.toContain('uncertain');
+      expect(stdout).toContain('mode: 755\n');
+    },
+  );
+
 /** For fixtures 2 and 4. etcd uses the real clock, and its certificates last until 2116. */
 function dayAfterFixture() {
   return skewedClockEnv(`${Math.round((Date.parse('2020-01-02T00:00:00Z') - Date.now()) / 1_000)}s`);
@@ -510,14 +657,14 @@ function dayAfterFixture() {
 
 /** Unpacks and starts the fixture, runs `commands` in its directory, and returns all output. Every command must succeed. */
 function runFixture(
-  format: number,
+  name: number | `${number}-${string}`,
   version: EtcdVersion,
   commands: string,
   env: Readonly<Record<string, string>> = {},
   start = 'coordinator playground up --dir playground --etcd "$ETCD" --detach',
 ): string {
-  const dir = `/tmp/etcd-agent-format-${format}`;
-  const archive = join(import.meta.dirname, 'testdata', `format-${format}.tar.gz`);
+  const dir = `/tmp/etcd-agent-format-${name}`;
+  const archive = join(import.meta.dirname, 'testdata', `format-${name}.tar.gz`);
   const script = `
 exec 2>&1
 ip link set lo up
