@@ -1,10 +1,8 @@
 /** Starts etcd after a boot or a manual stop, on packaged hosts whose agent is working, broken or uninstalled. */
 
-import { cpSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { releasedPrograms } from '../support/releases.js';
-import { needs } from '../tools/needs.js';
 import { ClientApplication } from './lab/application.js';
 import { pollUntil, pollUntilMatches } from './lab/commands.js';
 import { treeHash } from './lab/data-dir.js';
@@ -26,9 +24,9 @@ import {
 
 const dataDir = '/var/lib/etcd/default.etcd';
 const stateDir = '/var/lib/etcd-agent';
-const olderRelease = '49b20a35';
 const units = '/etc/systemd/system';
 const dropIn = `${units}/etcd.service.d/zz-etcd-agent.conf`;
+const startChecks = `${units}/etcd.service.d/etcd-agent.sh`;
 
 await hostSuite(() => {}, defineTests, { equip: () => agentFromPackage });
 
@@ -70,37 +68,12 @@ function defineTests(lab: Lab): void {
     await waitForPermits();
   });
 
-  test.runIf(needs(`release ${olderRelease}`))(
-    "an upgraded agent migrates the previous release's unit without restarting etcd",
-    async () => {
-      cpSync(dirname((await releasedPrograms(olderRelease)).agent), etcd0.path('/opt/previous'), {
-        recursive: true,
-      });
-      const override = `${units}/etcd-agent.service.d/previous.conf`;
-      etcd0.write(
-        override,
-        '[Service]\nExecStart=\nExecStart=/usr/lib/etcd-agent/bin/node /opt/previous/main.js run\n',
-      );
-      const restartAgent = 'systemctl daemon-reload; systemctl restart etcd-agent';
-      await etcd0.sh(
-        `${restartAgent}; rm ${units}/etcd.service.d/etcd-agent.sh ${stateDir}/boot-permit; systemctl restart etcd`,
-      );
-      const pid = await mainPid(etcd0, 'etcd');
-      await etcd0.sh(`rm ${override}; ${restartAgent}`);
-      // That release deletes a foreign trial/.
-      etcd0.foreignFiles.forget();
-      etcd0.plantForeignFiles();
-      await waitForPermits();
-      expect(await unitProperty(etcd0, 'etcd', 'ExecStartPre')).toContain('etcd-agent.sh');
-      await expectIntact();
-      expect(await mainPid(etcd0, 'etcd')).toBe(pid);
-    },
-  );
-
-  test('an upgraded agent updates its outdated drop-in and masks the unit that ran etcd before adoption, without restarting etcd', async () => {
+  test('an upgraded agent updates its outdated drop-in, grants the boot permit and masks the unit that ran etcd before adoption, without restarting etcd', async () => {
     const pid = await mainPid(etcd0, 'etcd');
     const current = readFileSync(etcd0.path(dropIn), 'utf8');
     await etcd0.must('systemctl', 'stop', 'etcd-agent');
+    // Format 11 added both files.
+    await etcd0.must('rm', startChecks, `${stateDir}/boot-permit`);
     etcd0.write(dropIn, readFileSync(join(import.meta.dirname, 'testdata', 'drop-in-15b0a96f.conf'), 'utf8'));
     etcd0.write(
       `${units}/etcd3.service`,
@@ -119,6 +92,8 @@ function defineTests(lab: Lab): void {
     );
     await etcd0.sh('systemctl daemon-reload; systemctl start etcd-agent');
     expect(readFileSync(etcd0.path(dropIn), 'utf8')).toBe(current);
+    await etcd0.must('test', '-s', startChecks);
+    await waitForPermits();
     for (const verb of ['start', 'restart', 'enable'])
       expect((await etcd0.run('systemctl', verb, 'etcd3')).stderr).toContain('masked');
     for (const verb of ['try-restart', 'stop']) await etcd0.run('systemctl', verb, 'etcd3');

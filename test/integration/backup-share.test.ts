@@ -4,9 +4,7 @@ import { chmodSync, existsSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { expectExit } from '../support/expectations.js';
-import { programPaths, startProgram } from '../support/programs.js';
-import { hasRelease, releasedPrograms } from '../support/releases.js';
-import { clusterForTest, type TestCluster } from '../support/test-cluster.js';
+import type { TestCluster } from '../support/test-cluster.js';
 import { waitFor } from '../support/wait.js';
 import { needs } from '../tools/needs.js';
 import { BackupMount } from '../worlds/damage/backup-mount.js';
@@ -173,46 +171,3 @@ describe.runIf(canMount && needs('s3'))('an SMB share', { timeout: 600_000 }, ()
     expect(await applyDirectory(0, dir, false)).not.toContain('Test the snapshot directory');
   });
 });
-
-test.runIf(canMount && hasRelease('1c4d302b')).for([
-  { action: 'resumed and undone', phase: 'Pause the agents' },
-  { action: 'undone', phase: 'Restore the snapshot on every node' },
-])(
-  'a restore that 0.3.0 began on a share is $action',
-  { timeout: 400_000 },
-  async ({ action, phase }, context) => {
-    cluster = await clusterForTest(context, { nodes: 2, version: '3.5.30' });
-    const share = await BackupMount.create('smb');
-    onTestFinished(() => share.close());
-    const { agent, coordinator } = await releasedPrograms('1c4d302b');
-    for (const node of cluster.nodes) node.agentProgram = agent;
-    share.attach(cluster);
-    cluster.writeTopology(
-      `${cluster.topologyText()}snapshots: { every: 6h, minFreeBytes: 0, dir: ${share.path} }\n`,
-    );
-    await cluster.prepare();
-    await run(0, 'bootstrap', '--yes');
-    const saved = join(cluster.dir, 'saved.db');
-    await putKey(cluster, '/key', 'saved');
-    await run(0, 'snapshot', 'save', saved);
-    await putKey(cluster, '/key', 'later');
-    const running = startProgram(coordinator, ['--state', cluster.stateDir, 'restore', saved, ...confirmed]);
-    running.onLine((line) => {
-      if (line.trimStart().startsWith(phase)) running.kill('SIGKILL');
-    });
-    const interrupted = await running.ended;
-    expect(interrupted.signal, interrupted.stderr).toBe('SIGKILL');
-    expect(share.shell('ls "$1"')).toContain('received-');
-
-    await Promise.all(cluster.nodes.map((node) => node.terminateAgent()));
-    for (const node of cluster.nodes) node.agentProgram = programPaths.agent;
-    share.enter(cluster);
-    await cluster.startAgents();
-    expect(await run(6, 'restore', saved, '--dry-run')).toContain('a restore has not finished');
-    if (action !== 'undone') {
-      await run(0, 'restore', '--resume');
-      expect(await valuesWithPrefix(cluster, '/key')).toEqual(['saved']);
-    }
-    await expectRestored('later', 'restore', 'undo');
-  },
-);

@@ -14,9 +14,7 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { releasedPrograms } from '../support/releases.js';
 import { rotatingSample } from '../support/rotation.js';
-import { needs } from '../tools/needs.js';
 import { issueClientCertificate } from '../worlds/loopback/client-access.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 import { powerOff } from '../worlds/loopback/faults.js';
@@ -129,34 +127,19 @@ test('rotate-ca --stolen withdraws the keys of the CAs, the coordinator, the ope
   await cluster.must(['status']);
 });
 
-test.runIf(needs('release 289817c6'))(
-  'rotate-ca --stolen exits with code 3 if an older agent kept its keys, and the advised revocation survives interruptions',
-  async () => {
-    const node = cluster.node('etcd0');
-    const current = node.agentProgram;
-    const restartAgent = async (program: string) => {
+test("a node's revocation survives interruptions and restarts of its agent", async () => {
+  const node = cluster.node('etcd0');
+  await expectWithdrawn(cluster, nodeKeys(node), async () => {
+    for (const step of rotatingSample(['Replace the etcd', 'Record', 'Replace the agent', 'Update'], 2)) {
+      const running = cluster.startCoordinator(['certs', 'revoke', 'node/etcd0', '--yes']);
+      running.onLine((line) => {
+        if (line.startsWith(step)) running.kill('SIGKILL');
+      });
+      await running.ended;
       await node.terminateAgent();
-      node.agentProgram = program;
       await node.startAgent();
-    };
-    await restartAgent((await releasedPrograms('289817c6')).agent);
-    expectExit(await run('certs', 'revoke', 'node/etcd0'), 6, 'newer etcd-agent');
-    const outcome = await run('certs', 'rotate-ca', '--stolen', '-o', 'json');
-    expectExit(outcome, 3);
-    expect(JSON.parse(outcome.stdout).keptKeys).toEqual(['etcd0']);
-    await restartAgent(current);
-
-    await expectWithdrawn(cluster, nodeKeys(node), async () => {
-      for (const step of rotatingSample(['Replace the etcd', 'Record', 'Replace the agent', 'Update'], 2)) {
-        const running = cluster.startCoordinator(['certs', 'revoke', 'node/etcd0', '--yes']);
-        running.onLine((line) => {
-          if (line.startsWith(step)) running.kill('SIGKILL');
-        });
-        await running.ended;
-        await restartAgent(current);
-      }
-      expectExit(await run('certs', 'revoke', 'node/etcd0'), 0);
-    });
-    await cluster.must(['status']);
-  },
-);
+    }
+    expectExit(await run('certs', 'revoke', 'node/etcd0'), 0);
+  });
+  await cluster.must(['status']);
+});

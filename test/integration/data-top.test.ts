@@ -16,7 +16,6 @@ import {
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { releasedPrograms } from '../support/releases.js';
 import { needs } from '../tools/needs.js';
 import { etcdCredentials } from '../worlds/loopback/etcd-access.js';
 
@@ -208,25 +207,21 @@ describe.each(all.filter(([version]) => needs(`etcd ${version}`)))(
   },
 );
 
-if (needs('release 15b0a96f')) {
-  test('if one agent is too old and another member is down, the writes are read on the third node', async (context) => {
-    const cluster = await clusterForTest(context);
-    const older = cluster.node('etcd0');
-    const down = cluster.node('etcd1');
-    const third = cluster.node('etcd2');
-    older.agentProgram = (await releasedPrograms('15b0a96f')).agent;
-    await cluster.prepare();
-    expectExit(await cluster.bootstrap(), 0);
-    await cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);
-    kill(down.etcdPid()!, 'SIGSTOP');
-    await waitFor(
-      'a write',
-      async () => (await cluster.etcdctl(['put', 'late', '1'], [third])).code === 0,
-      waitMs,
-    );
-    const outcome = await top(cluster);
-    expectExit(outcome, 3, 'the agent on etcd0 is too old', 'install etcd0');
-    expect(outcome.stdout).toContain('WAL of etcd2');
-    expect(outcome.stdout).toMatch(/ late$/m);
-  });
-}
+test('if one agent is stopped and another member is down, the writes are read on the third node', async (context) => {
+  const cluster = await clusterForTest(context);
+  const third = cluster.node('etcd2');
+  await cluster.prepare();
+  expectExit(await cluster.bootstrap(), 0);
+  await cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);
+  await cluster.node('etcd0').terminateAgent();
+  kill(cluster.node('etcd1').etcdPid()!, 'SIGSTOP');
+  await waitFor(
+    'a write',
+    async () => (await cluster.etcdctl(['put', 'late', '1'], [third])).code === 0,
+    waitMs,
+  );
+  const outcome = await top(cluster);
+  expectExit(outcome, 3, 'etcd0');
+  expect(outcome.stdout).toContain('WAL of etcd2');
+  expect(outcome.stdout).toMatch(/ late$/m);
+});

@@ -1,5 +1,5 @@
 /** Real agents serve metrics to a monitor certificate, which grants no other access and can be revoked and rotated. */
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statfsSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { Agent, get } from 'node:https';
 import { totalmem } from 'node:os';
 import { join } from 'node:path';
@@ -12,15 +12,12 @@ import {
   coordinatorTlsIdentity,
   dialRaw,
   expectExit,
-  runProgram,
   selfSignedIdentity,
   type TestCluster,
   type TestNode,
   testCluster,
   waitFor,
 } from '../support/index.js';
-import { releasedPrograms } from '../support/releases.js';
-import { needs } from '../tools/needs.js';
 
 type MonitorCredentials = Awaited<ReturnType<typeof issue>>;
 
@@ -205,51 +202,15 @@ test("the agent's metrics count a completed repair, and are still served while e
   for (const each of cluster.nodes) await expectMetrics(each, healthy);
 });
 
-if (needs('release 9bfa68d')) {
-  test('an older or unconfigured agent serves no metrics', async () => {
-    const other = await testCluster({ nodes: 1 });
-    onTestFinished(() => other.close());
-    const [spare] = other.nodes as [TestNode];
-    mkdirSync(spare.stateDir, { mode: 0o700 });
-    cpSync(join(cluster.node('etcd0').stateDir, 'identity.json'), join(spare.stateDir, 'identity.json'));
-    await spare.startAgent();
-    expect((await scrape(spare, monitor)).status).toBe(503);
-    await spare.terminateAgent();
-    spare.agentProgram = (await releasedPrograms('9bfa68d')).agent;
-    await spare.startAgent();
-    expect((await scrape(spare, monitor)).status).toBe(426);
-    const link = dialRaw(spare.ports.agent, linkPaths.link, subprotocols.link, monitor);
-    await expect(link).rejects.toMatchObject({ status: 403 });
-  });
-
-  test('after an upgrade from an older agent, commands advise the certificate renewal and etcd restart that monitoring needs', async () => {
-    const other = await testCluster({ nodes: 1 });
-    const release = await releasedPrograms('9bfa68d');
-    onTestFinished(() => other.close());
-    const [node] = other.nodes as [TestNode];
-    const current = node.agentProgram;
-    node.agentProgram = release.agent;
-    await other.prepare();
-    expectExit(await runProgram(release.coordinator, ['--state', other.stateDir, 'bootstrap', '--yes']), 0);
-    await node.terminateAgent();
-    // That release started etcd without revocation lists if it had no CA key to sign them.
-    await node.killEtcd();
-    for (const dir of [node.stateDir, node.confDir])
-      for (const name of readdirSync(dir, { recursive: true, encoding: 'utf8' }))
-        if (name.endsWith('.crl')) rmSync(join(dir, name));
-    node.agentProgram = current;
-    await node.startAgent();
-    await waitFor('etcd to start', async () => (await other.coordinator(['health'])).code === 0, waitMs, 500);
-
-    const issued = await issue('prometheus', other);
-    expectExit(issued.exported, 0, 'certs renew --due');
-    expect((await scrape(node, issued)).status).toBe(0);
-    await other.must(['certs', 'renew', '--due']);
-    expect((await scrape(node, issued)).status).toBe(200);
-    expectExit(await other.coordinator(['certs', 'revoke', issued.serial, '--yes']), 0, 'restart --pending');
-    expect((await scrape(node, issued)).status).toBe(403);
-  });
-}
+test('an unconfigured agent serves no metrics', async () => {
+  const other = await testCluster({ nodes: 1 });
+  onTestFinished(() => other.close());
+  const [spare] = other.nodes as [TestNode];
+  mkdirSync(spare.stateDir, { mode: 0o700 });
+  cpSync(join(cluster.node('etcd0').stateDir, 'identity.json'), join(spare.stateDir, 'identity.json'));
+  await spare.startAgent();
+  expect((await scrape(spare, monitor)).status).toBe(503);
+});
 
 test('a revocation survives the reinstallation of a host', async () => {
   const node = cluster.node('etcd2');

@@ -6,7 +6,6 @@ import {
   describeOutcome,
   expectExit,
   type ProgramOutcome,
-  programPaths,
   rotatingEtcdVersion,
   waitFor,
 } from '../support/index.js';
@@ -41,7 +40,7 @@ const killedPhases = phases.filter(
 const confirmed = ['--yes', '--confirm', 'test'];
 
 test('recover keeps every acknowledged write in the WAL of a survivor that is still loading', async () => {
-  const { world, written } = await loseMajority(programPaths.agent);
+  const { world, written } = await loseMajority();
   const { stderr } = await world.cluster.must(['recover', ...confirmed], { timeoutMs: 240_000 });
   await world.expectWritesKept(written);
   expect(stderr).toContain('replay the raft log of etcd0');

@@ -4,16 +4,16 @@ import { existsSync } from 'node:fs';
 import { moveDataAsideCommand } from '@etcd-agent/protocol';
 import { expect, onTestFinished, test } from 'vitest';
 import { defaultEtcdVersion, expectExit, programPaths } from '../support/index.js';
-import { releasedPrograms } from '../support/releases.js';
+import { previousRelease, releasedPrograms } from '../support/releases.js';
 import { needs } from '../tools/needs.js';
 import { restoreByHand } from '../worlds/loopback/restore-by-hand.js';
 import { latestKeys, RestoreWorld, snapshotKeys } from '../worlds/loopback/restore-world.js';
 
 /** If the previous release is available, etcd2 runs its agent. */
-const hasRelease = needs('release 289817c6');
+const hasRelease = needs(`release ${previousRelease}`);
 
 async function start(): Promise<RestoreWorld> {
-  const { agent } = hasRelease ? await releasedPrograms('289817c6') : programPaths;
+  const { agent } = hasRelease ? await releasedPrograms(previousRelease) : programPaths;
   const world = await RestoreWorld.start(defaultEtcdVersion, {
     arrange(cluster) {
       cluster.node('etcd2').agentProgram = agent;

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { beforeAll, expect, test } from 'vitest';
 import {
-  clusterForTest,
   expectExit,
   fingerprintDirectory,
   rotatingEtcdVersion,
@@ -14,7 +13,7 @@ import {
   type TestNode,
   testCluster,
 } from '../support/index.js';
-import { releasedPrograms } from '../support/releases.js';
+import { previousRelease, releasedPrograms } from '../support/releases.js';
 import { needs } from '../tools/needs.js';
 import { acceptsTls } from '../worlds/loopback/client-access.js';
 import { powerOff } from '../worlds/loopback/faults.js';
@@ -22,15 +21,14 @@ import { openWatch } from '../worlds/loopback/open-watch.js';
 import { expectRetired, movedDataDirs } from '../worlds/loopback/retirement.js';
 
 let cluster: TestCluster;
-const options = {
-  version: rotatingEtcdVersion('3.6.18'),
-  healing: '{ watch: 1s, hold: 1s, removed: 1s, stopped: 1s }',
-};
 const path = (name: string) => join(cluster.dir, name);
 const encryptedExportArgs = (file: string) => [path(file), '--passphrase-file', path('passphrase')];
 
 beforeAll(async () => {
-  cluster = await testCluster(options);
+  cluster = await testCluster({
+    version: rotatingEtcdVersion('3.6.18'),
+    healing: '{ watch: 1s, hold: 1s, removed: 1s, stopped: 1s }',
+  });
   await cluster.prepare();
   expectExit(await cluster.bootstrap(), 0);
   writeFileSync(path('passphrase'), 'correct horse battery staple\n');
@@ -51,9 +49,9 @@ const ofNode = ({ stateDir }: TestNode) =>
     credentials(join(stateDir, 'certificates'), name, join(stateDir, 'keys')),
   );
 
-async function application(of: TestCluster, name: string): Promise<Credentials> {
-  await of.must(['certs', 'client', name, '--out', join(of.dir, name)]);
-  return credentials(join(of.dir, name), 'client');
+async function application(name: string): Promise<Credentials> {
+  await cluster.must(['certs', 'client', name, '--out', path(name)]);
+  return credentials(path(name), 'client');
 }
 
 /** For each certificate, the number of members that answer a request on a new connection. */
@@ -72,20 +70,18 @@ function accepting(
   );
 }
 
-function removal(of: TestCluster, { name }: TestNode): string[] {
-  of.writeTopology(readFileSync(of.topologyFile, 'utf8').replace(new RegExp(`.*name: ${name},.*\n?`), ''));
-  return ['apply', '-f', of.topologyFile, '--remove', name];
+function removal({ name }: TestNode): string[] {
+  cluster.writeTopology(
+    readFileSync(cluster.topologyFile, 'utf8').replace(new RegExp(`.*name: ${name},.*\n?`), ''),
+  );
+  return ['apply', '-f', cluster.topologyFile, '--remove', name];
 }
 
 test('commands run from an outdated copy of the state directory do not undo a certificate revocation', async () => {
-  const all = [
-    await application(cluster, 'first'),
-    await application(cluster, 'app'),
-    await application(cluster, 'other'),
-  ];
+  const all = [await application('first'), await application('app'), await application('other')];
   // A revocation after a renewal restarts nothing.
   const { serial } = readCertificate(all[0]!.cert);
-  await application(cluster, 'first');
+  await application('first');
   const pids = cluster.etcdPids();
   await cluster.must(['certs', 'revoke', serial, '--yes']);
   expect(cluster.etcdPids()).toEqual(pids);
@@ -103,10 +99,10 @@ test('commands run from an outdated copy of the state directory do not undo a ce
   expect(await accepting(all)).toEqual([0, 0, 3]);
 });
 
-test.runIf(needs('release 9bfa68d'))(
+test.runIf(needs(`release ${previousRelease}`))(
   "the previous release's coordinator with an outdated state does not undo a revocation",
   async () => {
-    const { coordinator } = await releasedPrograms('9bfa68d');
+    const { coordinator } = await releasedPrograms(previousRelease);
     expectExit(
       await runProgram(coordinator, ['--state', path('older'), 'certs', 'revoke', 'other', '--yes']),
       0,
@@ -128,7 +124,7 @@ test('a removed node loses access with every certificate it had, and can join ag
   expect(await accepting(previous)).toEqual([3, 3, 3, 3, 3, 3]);
   const watch = await openWatch(cluster, previous[2]!);
   // Two members cannot restart without downtime.
-  const removed = await cluster.coordinator([...removal(cluster, node), '--yes']);
+  const removed = await cluster.coordinator([...removal(node), '--yes']);
   expectExit(removed, 3, 'open connections keep their access');
   await watch.expectServed();
   expect(await accepting(previous, { nodes: cluster.nodes.slice(0, 2) })).toEqual([0, 0, 0, 0, 0, 0]);
@@ -184,41 +180,3 @@ test("certs revoke --operator replaces the operator's key, even if run from a co
     expect(await accepting([...previous, operator(stateDir)])).toEqual([0, 0, 3]);
   }
 });
-
-test.runIf(needs('release 9bfa68d'))(
-  'with agents of the previous release, importing an outdated state export does not undo a certificate revocation',
-  { tags: 'extended' },
-  async (context) => {
-    await cluster.close();
-    const older = await clusterForTest(context, options);
-    const passphrase = join(older.dir, 'passphrase');
-    writeFileSync(passphrase, 'correct horse battery staple\n');
-    const exported = [join(older.dir, 'export'), '--passphrase-file', passphrase];
-    const { agent } = await releasedPrograms('9bfa68d');
-    for (const node of older.nodes) node.agentProgram = agent;
-    await older.prepare();
-    expectExit(await older.bootstrap(), 0);
-    const app = await application(older, 'app');
-    await older.must(['state', 'export', ...exported]);
-    await older.must(['certs', 'revoke', 'app', '--yes']);
-    const imported = { stateDir: join(older.dir, 'imported') };
-    await older.must(['state', 'import', ...exported], imported);
-    await older.must(['restart', 'etcd0', '--yes'], imported);
-    expectExit(
-      await older.coordinator(['certs', 'revoke', '--operator', '--yes'], imported),
-      6,
-      'newer etcd-agent',
-    );
-    expect(await accepting([app], older)).toEqual([0]);
-
-    // Such an agent reports neither its own client certificate nor its own connections.
-    rmSync(join(older.stateDir, 'ca', 'ledger.json'));
-    const node = older.node('etcd2');
-    expectExit(
-      await older.coordinator([...removal(older, node), '--yes', '--disconnect-clients']),
-      3,
-      'keeps access to etcd',
-    );
-    expect(await accepting([app, ...ofNode(node)], { nodes: older.nodes.slice(0, 2) })).toEqual([0, 0, 0, 2]);
-  },
-);

@@ -3,12 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { expectExit, programPaths, type TestCluster, testCluster, waitFor } from '../support/index.js';
+import { expectExit, type TestCluster, type TestNode, testCluster, waitFor } from '../support/index.js';
 import { ManualPage } from '../support/manual/page.js';
-import { startProgram } from '../support/programs.js';
-import { releasedPrograms } from '../support/releases.js';
-import { clusterForTest } from '../support/test-cluster.js';
-import { needs } from '../tools/needs.js';
 import {
   listRecoveryWindows,
   putKey,
@@ -59,12 +55,21 @@ async function restore(target: TestCluster, ...args: string[]): Promise<string[]
   return valuesWithPrefix(target, 'key');
 }
 
-describe.runIf(needs('release 289817c6'))('a shared backup directory', () => {
+/** Leaves a stopped node's backups as format 12 stored them: with one log directory, and without an owner. */
+function convertToOldFormat({ stateDir }: TestNode): void {
+  const rollback = new ManualPage('CHANGELOG.md').step('DIR/log');
+  execFileSync('sh', ['-ec', rollback.text.replaceAll('DIR', dir)]);
+  for (const name of readdirSync(dir))
+    if (/^\.etcd-agent-|\.owner\.json$/.test(name)) rmSync(join(dir, name), { recursive: true });
+  for (const name of ['backup-owner.json', 'snapshot-directories.json', 'snapshot-mount.json'])
+    rmSync(join(stateDir, name), { force: true });
+}
+
+describe('a shared backup directory', () => {
   beforeAll(async () => {
     neighbor = await testCluster({ nodes: 1, version: '3.5.30' });
     cluster = await testCluster({ version: '3.5.30' });
     dir = join(cluster.dir, 'shared');
-    neighbor.node('etcd0').agentProgram = (await releasedPrograms('289817c6')).agent;
     return async () => {
       await neighbor.close();
       await cluster.close();
@@ -77,6 +82,7 @@ describe.runIf(needs('release 289817c6'))('a shared backup directory', () => {
     await waitForRecoveryWindows(neighbor, await putKey(neighbor, 'key', 'later'));
     earlier = await verifiedNames(neighbor);
     await neighbor.node('etcd0').terminateAgent('SIGTERM');
+    convertToOldFormat(neighbor.node('etcd0'));
     for (const path of foreignDirs()) {
       mkdirSync(path, { recursive: true });
       chmodSync(path, 0o1777);
@@ -92,7 +98,6 @@ describe.runIf(needs('release 289817c6'))('a shared backup directory', () => {
   });
 
   test('an upgraded agent restores the snapshot and log of the earlier release', async () => {
-    neighbor.node('etcd0').agentProgram = programPaths.agent;
     await neighbor.startAgents();
     expect(await verifiedNames(neighbor)).toEqual(earlier);
     expect(await restore(neighbor, '--until', String(earlierRevision))).toEqual(['archived']);
@@ -135,70 +140,3 @@ describe.runIf(needs('release 289817c6'))('a shared backup directory', () => {
     expect(new Set(ours.map((name) => modeOf(join(dir, name))))).toEqual(new Set([0o600, 0o700]));
   });
 });
-
-test.runIf(needs('release 289817c6'))(
-  "an earlier release's restore is resumed from a shared directory that also contains the data",
-  async (context) => {
-    const release = await releasedPrograms('289817c6');
-    const upgraded = await clusterForTest(context, { version: '3.5.30' });
-    const file = join(upgraded.dir, 'saved.db');
-    upgraded.writeTopology(
-      `${upgraded.topologyText()}snapshots: { every: 6h, minFreeBytes: 0, dir: ${upgraded.dir} }\n`,
-    );
-    for (const node of upgraded.nodes) node.agentProgram = release.agent;
-    await upgraded.prepare();
-    await upgraded.must(['bootstrap', '--yes']);
-    // The earlier release's nodes share their working files, so the restore must not overlap a snapshot.
-    await waitFor('a snapshot', async () => (await verifiedNames(upgraded)).length > 0, waitMs, 2_000);
-    await putKey(upgraded, 'key', 'saved');
-    await upgraded.must(['snapshot', 'save', file]);
-    await putKey(upgraded, 'key', 'later');
-    const running = startProgram(release.coordinator, [
-      '--state',
-      upgraded.stateDir,
-      'restore',
-      file,
-      '--yes',
-      '--confirm',
-      'test',
-    ]);
-    running.onLine((line) => {
-      if (line.startsWith('Stop etcd')) running.kill('SIGKILL');
-    });
-    expect((await running.ended).signal).toBe('SIGKILL');
-    rmSync(file);
-    for (const node of upgraded.nodes) {
-      await node.terminateAgent();
-      node.agentProgram = programPaths.agent;
-    }
-    chmodSync(upgraded.dir, 0o755);
-    await upgraded.startAgents();
-
-    await upgraded.must(['restore', '--resume'], { timeoutMs: waitMs });
-
-    expect(await valuesWithPrefix(upgraded, 'key')).toEqual(['saved']);
-    await upgraded.must(['snapshot', 'save', file, '--verify']);
-    expect((await upgraded.must(['snapshot', 'list'])).stdout).not.toContain('uncertain');
-    expect(modeOf(upgraded.dir)).toBe(0o755);
-  },
-);
-
-test.runIf(needs('release 289817c6'))(
-  "after a rollback to 0.2.0, the changelog's command brings back the recovery windows of a custom directory",
-  async (context) => {
-    const target = await clusterForTest(context, { nodes: 1, version: '3.5.30' });
-    const node = target.node('etcd0');
-    dir = join(target.dir, 'backups');
-    await start(target);
-    const revision = await putKey(target, 'key', 'archived');
-    await waitForRecoveryWindows(target, await putKey(target, 'key', 'later'));
-    await node.terminateAgent('SIGTERM');
-
-    const { text } = new ManualPage('CHANGELOG.md').step('DIR/log');
-    execFileSync('sh', ['-ec', text.replaceAll('DIR', dir)]);
-    node.agentProgram = (await releasedPrograms('289817c6')).agent;
-    await target.startAgents();
-
-    expect(await restore(target, '--until', String(revision))).toEqual(['archived']);
-  },
-);

@@ -1,20 +1,12 @@
 /** The agents keep the coordinator's encrypted state. The tests run in order. */
-import {
-  copyFileSync,
-  existsSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { beforeAll, expect, test } from 'vitest';
 import { runSuggestedCommand } from '../support/advice.js';
 import { expectPrinted } from '../support/expectations.js';
 import { expectExit, runProgram, type TestCluster, testCluster, waitFor } from '../support/index.js';
-import { releasedPrograms } from '../support/releases.js';
+import { previousRelease, releasedPrograms } from '../support/releases.js';
 import { needs } from '../tools/needs.js';
 
 let cluster: TestCluster;
@@ -168,43 +160,21 @@ test('a key rotation replaces the copies, and names the agent that it missed', a
   expectExit(await run('backup', 'verify', ...withKey('second')), 0);
 });
 
-test.runIf(needs('release 9e698696'))(
-  'release 0.5.0 imports a copy and changes the state, and a refresh takes that change',
+test.runIf(needs(`release ${previousRelease}`))(
+  'the previous release imports a copy and changes the state, and a refresh takes that change',
   async () => {
-    const { coordinator } = await releasedPrograms('9e698696');
+    const { coordinator } = await releasedPrograms(previousRelease);
     for (const args of [
       ['state', 'import', copyOn('etcd0'), ...withKey('second')],
       issue('rollback'),
       ['status'],
     ]) {
-      const outcome = await runProgram(process.execPath, [coordinator, '--state', path('0.5.0'), ...args]);
+      const outcome = await runProgram(process.execPath, [coordinator, '--state', path('previous'), ...args]);
       expectExit(outcome, 0);
       expect(outcome.stderr).not.toContain('newer copy');
     }
     expectExit(await run(...issue('refused')), 6, 'is behind');
     expectPrinted(await run('state', 'refresh'), 0, 'issued to rollback');
-  },
-);
-
-test.runIf(needs('release dca79950'))(
-  'release 0.4.0 imports a copy, and its agent causes only a warning',
-  async () => {
-    const release = await releasedPrograms('dca79950');
-    copyFileSync(copyOn('etcd0'), path('copy'));
-    for (const args of [['state', 'import', path('copy'), ...withKey('second')], ['status']])
-      expectExit(
-        await runProgram(process.execPath, [release.coordinator, '--state', path('released'), ...args]),
-        0,
-      );
-    const node = cluster.node('etcd2');
-    const { agentProgram } = node;
-    await node.terminateAgent('SIGTERM');
-    node.agentProgram = release.agent;
-    await node.startAgent();
-    expectExit(await run(...issue('mixed')), 0, 'etcd2 lacks the current state: the agent is too old');
-    await node.terminateAgent('SIGTERM');
-    node.agentProgram = agentProgram;
-    await node.startAgent();
   },
 );
 

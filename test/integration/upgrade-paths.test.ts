@@ -1,4 +1,4 @@
-/** Less common upgrade paths: external upgrades, packages, older agents, reversals and downgrades. */
+/** Less common upgrade paths: external upgrades, packages, reversals and downgrades. */
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,6 @@ import {
   waitFor,
 } from '../support/index.js';
 import { findProblem } from '../support/problems.js';
-import { releasedPrograms } from '../support/releases.js';
 import { rotatingVersion } from '../support/rotation.js';
 import { needs } from '../tools/needs.js';
 import { requestV2 } from '../worlds/loopback/etcd-access.js';
@@ -146,28 +145,6 @@ test.runIf(needs(...all.map((version) => `etcd ${version}` as const)))(
       // The v2 requests stay in the raft log until the upgrade to etcd 3.6, which would have to replay them.
       expect(outcome.stderr.includes('Truncate the raft logs')).toBe(version === '3.6.18');
     }
-  },
-);
-
-describe.runIf(needs('etcd 3.5.37', 'etcd 3.6.18', 'release 9bfa68d'))(
-  'with the agent of the previous release',
-  () => {
-    const subject = new UpgradeWorld();
-    beforeAll(async () => {
-      const { agent } = await releasedPrograms('9bfa68d');
-      return subject.start('3.5.37', '', {
-        nodes: 1,
-        arrange(cluster) {
-          cluster.node('etcd0').agentProgram = agent;
-        },
-      });
-    });
-
-    test('the upgrade to 3.6 checks the stored member list in a snapshot instead of asking the agent, and proceeds', async () => {
-      await subject.select('3.6.18');
-      expectExit(await subject.upgrade('--yes'), 0);
-      await subject.expectVersions('3.6.18');
-    });
   },
 );
 

@@ -22,18 +22,13 @@ export class BackupMount {
     return new BackupMount(holder, kind);
   }
 
-  /** Call this before the agents start. */
+  /** Makes the agents run in the namespace. Call this before they start. */
   attach({ dir, nodes }: TestCluster): void {
     this.path = join(dir, 'mnt');
     mkdirSync(this.path);
     this.shell('mkdir "$1.disk" && mount -t tmpfs -o size=2g,mode=755 backups "$1.disk"');
     if (this.kind === 'smb') this.startShare();
     this.mount();
-    this.enter({ dir, nodes });
-  }
-
-  /** Makes each node's current `agentProgram` run in the namespace. */
-  enter({ dir, nodes }: Pick<TestCluster, 'dir' | 'nodes'>): void {
     for (const node of nodes) {
       const wrapper = join(dir, `${node.name}-agent`);
       const command = `nsenter --mount --target ${this.holder.pid} '${process.execPath}' '${node.agentProgram}'`;

@@ -8,13 +8,8 @@ import { HealingWorld } from './healing-world.js';
 import { BackgroundWriter } from './writer.js';
 
 /** Cuts the power to all hosts. Only a follower keeps its data, and its etcd does not finish loading. */
-export async function loseMajority(agentProgram: string) {
-  const world = await HealingWorld.start({
-    version: rotatingEtcdVersion('3.5.30'),
-    arrange(cluster) {
-      cluster.node('etcd0').agentProgram = agentProgram;
-    },
-  });
+export async function loseMajority() {
+  const world = await HealingWorld.start({ version: rotatingEtcdVersion('3.5.30') });
   onTestFinished(() => world.close());
   const [survivor, leader, third] = world.nodes as [TestNode, TestNode, TestNode];
   await world.makeLeader(leader);
@@ -32,11 +27,11 @@ export async function loseMajority(agentProgram: string) {
   delayLoading(survivor);
   await Promise.all(world.nodes.map((node) => node.startAgent()));
   await waitFor("the survivor's etcd to start", () => survivor.etcdPid(), 60_000);
-  return { world, survivor, written };
+  return { world, written };
 }
 
 /** The marker is inside the data directory, so it does not delay the restored member. */
-export function loadingMarker({ dataDir }: TestNode): string {
+function loadingMarker({ dataDir }: TestNode): string {
   return join(dataDir, 'member', 'loading');
 }
 

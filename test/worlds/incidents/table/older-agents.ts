@@ -1,10 +1,9 @@
 /** Incidents of the other tables with agents of the previous release, which must get the same diagnosis. */
+import { previousRelease } from '../../../support/releases.js';
 import type { Incident } from '../incident.js';
 import { type LoopbackOptions, type LoopbackSite, loopbackCluster } from '../sites.js';
 import { hostIncidents } from './hosts.js';
 import { resourceIncidents, smallQuota } from './resources.js';
-
-export const previousRelease = '9e698696';
 
 export const olderAgentIncidents = [
   withOlderAgents('two-members-wiped'),
