@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { encodePem } from './encoding/pem.js';
 import { crossCertify } from './issue/authority.js';
-import { createRevocationList, isRevocationListOf } from './issue/revocation-list.js';
+import { createRevocationList } from './issue/revocation-list.js';
 import { authorityProblems } from './read/authority-problems.js';
 import { chainToRoot, verifyChain } from './read/verify-chain.js';
 import { type CaOptions, companyChain, ecKeyOptions } from './testdata/company-ca.js';
@@ -124,10 +124,6 @@ test.for<Case>([
     for (const shown of [toCompany, fromCompany])
       for (const trusted of [clusterCa, root]) expectVerified(shown, trusted.certificate);
     const crl = await createRevocationList(issuing, [{ serial: Uint8Array.of(1), at: now }], now);
-    expect([issuing, root].map(({ certificate }) => isRevocationListOf(certificate, crl))).toEqual([
-      true,
-      false,
-    ]);
     expectVerified(
       toCompany,
       root.certificate,

@@ -38,7 +38,6 @@ export { type CsrPublicKey, createCsr, readCertificateRequest } from './issue/ce
 export { type IssueCertificateInput, issueCertificate } from './issue/issue.js';
 export {
   createRevocationList,
-  isRevocationListOf,
   revokedSerials,
   serialsOf,
 } from './issue/revocation-list.js';

@@ -7,10 +7,6 @@ import { liveSamples } from '../../testing/live-samples.js';
 import { type StatusObservation, StatusObserver } from './observer.js';
 import { isLiveDocumentStale } from './watch-frame.js';
 
-// Fake timers replace only the global functions.
-vi.mock('node:timers/promises', () => ({
-  setTimeout: (ms: number) => new Promise((resolve) => setTimeout(resolve, ms)),
-}));
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 

@@ -1,6 +1,5 @@
 /** Observes the cluster repeatedly for `status --watch` and `ui`, but only while there is a subscriber. */
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../../base/failure.js';
 import type { LiveCluster, LiveStatusDocument } from '../../cluster/live/document.js';
 import { liveStatusLimits } from '../../cluster/live/limits.js';
@@ -117,4 +116,8 @@ async function observeOnce(session: LiveStatusSession): Promise<StatusObservatio
     cluster: buildLiveCluster(diagnosis, { observedAt, runningCommand: running, quotas, timeline }),
     status: statusDocument(diagnosis),
   };
+}
+
+function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
 }

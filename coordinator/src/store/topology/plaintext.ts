@@ -4,10 +4,6 @@ import { canonicalAddress, isDnsName, isHttp, isWildcard, urlHost, urlPort } fro
 import { type NodeAddress, nodeAddressesOf } from './node-addresses.js';
 import type { PlaintextSettings, TopologyFile } from './schema/schema.js';
 
-export function usesPlaintext({ plaintextURLs, peerURL }: NodeAddress): boolean {
-  return plaintextURLs !== undefined || isHttp(peerURL);
-}
-
 /** Whether the node serves http and https from one socket. */
 export function servesHttpOnTlsPort({ plaintextURLs = [], listenClientURLs }: NodeAddress): boolean {
   return plaintextURLs.some((url) => listenClientURLs.includes(url.replace('http:', 'https:')));

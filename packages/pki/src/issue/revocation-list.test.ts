@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { readCertificate } from '../read/read-certificate.js';
 import { p256, rsa2048, sampleAuthority } from '../testdata/samples.js';
 import { openssl, useScratchDirectory, writeScratchFile } from '../testdata/tools.js';
-import { createRevocationList, isRevocationListOf, revokedSerials } from './revocation-list.js';
+import { createRevocationList, revokedSerials } from './revocation-list.js';
 
 useScratchDirectory();
 
@@ -13,7 +13,6 @@ test.each([p256, rsa2048])('openssl accepts a CRL from a CA with key %j', async 
   const serial = Buffer.from('7f00000000000000000000000000000000000001', 'hex');
   for (const revoked of [[], [{ serial, at: now }]]) {
     const der = await createRevocationList(authority, revoked, now);
-    expect(isRevocationListOf(authority.certificate, der)).toBe(true);
     const pem = `-----BEGIN X509 CRL-----\n${der.toString('base64').replace(/.{64}/g, '$&\n')}\n-----END X509 CRL-----\n`;
     const ca = writeScratchFile('ca.pem', authority.certificate);
     const text = openssl('crl', '-in', writeScratchFile('crl.pem', pem), '-CAfile', ca, '-noout', '-text');
@@ -21,16 +20,6 @@ test.each([p256, rsa2048])('openssl accepts a CRL from a CA with key %j', async 
     expect(text.includes('No Revoked Certificates')).toBe(revoked.length === 0);
     if (revoked.length > 0) expect(text).toContain(serial.toString('hex').toUpperCase());
   }
-});
-
-test('a CRL that is truncated, modified or from another CA is rejected', async () => {
-  const [authority, other] = await Promise.all([sampleAuthority(), sampleAuthority()]);
-  const der = await createRevocationList(authority, [], new Date());
-  const changed = Buffer.from(der);
-  changed[40]! ^= 1;
-  for (const bytes of [der.subarray(0, -1), changed, Buffer.alloc(0), Buffer.from('no CRL')])
-    expect(isRevocationListOf(authority.certificate, bytes)).toBe(false);
-  expect(isRevocationListOf(other.certificate, der)).toBe(false);
 });
 
 test.each([[[]], [['00', '01', '80', 'ff'.repeat(20)]]])(

@@ -1,8 +1,3 @@
-/**
- * Creates and parses certificate revocation lists (CRLs). A new CRL takes effect without a restart, because etcd
- * rereads the file on every new connection.
- */
-import crypto from 'node:crypto';
 import {
   DerError,
   derTags,
@@ -13,7 +8,6 @@ import {
   tlvChildren,
   wholeBitString,
 } from '../encoding/der-read.js';
-import { signatureAlgorithmFor } from '../encoding/signature-algorithm.js';
 import { parseCertificates } from '../read/read-certificate.js';
 import { type Authority, loadAuthority } from './authority.js';
 import { type RevokedCertificate, signRevocationList } from './to-be-signed.js';
@@ -27,16 +21,6 @@ export async function createRevocationList(
   const { certificate, key, notAfter } = loadAuthority(authority, now);
   const number = Buffer.from(now.getTime().toString(16).padStart(12, '0'), 'hex');
   return signRevocationList(certificate, { revoked, number, validity: { notBefore: now, notAfter } }, key);
-}
-
-/**
- * Whether `der` is a CRL signed by a CA in `authorities`. Guards against an invalid CRL file, which would make etcd
- * reject all clients.
- */
-export function isRevocationListOf(authorities: string, der: Uint8Array): boolean {
-  return parseCertificates(authorities, 'the CA certificate').some(({ x509 }) =>
-    isSignedBy(x509.publicKey, der),
-  );
 }
 
 /**
@@ -122,22 +106,4 @@ function isTime(text: string): boolean {
 function magnitude(hex: string): string {
   const digits = BigInt(`0x0${hex.replace('-', '')}`).toString(16);
   return digits.length % 2 === 0 ? digits : `0${digits}`;
-}
-
-function isSignedBy(publicKey: crypto.KeyObject, der: Uint8Array): boolean {
-  const algorithm = signatureAlgorithmFor(publicKey);
-  // Skip a CA with an unsupported key type (some corporate roots have one), because it cannot have signed our CRL.
-  if (algorithm === undefined) return false;
-  try {
-    const [body, , signature] = tlvChildren(readSingleTlv(Buffer.from(der), derTags.sequence));
-    return crypto.verify(
-      algorithm.hash,
-      expectTag(body, derTags.sequence).der,
-      publicKey,
-      wholeBitString(signature),
-    );
-  } catch (error) {
-    if (error instanceof DerError) return false;
-    throw error;
-  }
 }
