@@ -84,10 +84,6 @@ export function dialLink(options: DialOptions): Promise<DialledChannel> {
         );
         request.end();
       },
-      // Disable WebSocket masking by using an all-zero mask. This saves 0.2 s of CPU time per MiB (Node 20, --no-opt).
-      // Masking exists only to protect proxies from malicious browser scripts, and this TLS connection involves no
-      // proxy or browser.
-      generateMask: (mask) => mask.fill(0),
       ...{ secureContext: secureContextFor(options) },
       rejectUnauthorized: trust.kind === 'ca' && trust.mayBeExpired !== true,
       // Skip host name verification. Instead, `accept` identifies the server by its URI SAN (see below). The cast is
