@@ -7,7 +7,6 @@ export default {
     '.': {
       entry: [
         'scripts/*.mjs',
-        'scripts/setup/test-reporter.mjs',
         'bench/*.mjs',
         'packaging/{compile,start}.mjs',
         'scripts/**/*.test.mjs',

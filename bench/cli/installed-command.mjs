@@ -1,4 +1,5 @@
 // A command as its package installs it, in a folder instead of the root of a host.
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { workingTree } from '../../test/dist/bench/support/checkouts.js';
@@ -12,7 +13,8 @@ export async function installedCommand(root, wanted = 'coordinator', checkout = 
   const { folderOf, packages } = await packaging('packages.mjs');
   const { stage } = await packaging('stage.mjs');
   const product = packages.find(({ program }) => program === wanted);
-  const release = { version: '0.0.0', seconds: 0 };
+  const { version } = JSON.parse(readFileSync(join(checkout.root, 'package.json'), 'utf8'));
+  const release = { version, seconds: 0 };
   const entries = contentsOf(product, 'deb', release, await partsOf(product, architecture));
   const path = `/usr/bin/${product.command}`;
   const folder = folderOf(product);

@@ -118,6 +118,7 @@ async function observeOnce(session: LiveStatusSession): Promise<StatusObservatio
   };
 }
 
+/** The tests' fake timers do not control `timers/promises`. */
 function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }

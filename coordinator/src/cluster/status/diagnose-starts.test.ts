@@ -14,6 +14,7 @@ import {
   watch,
 } from './testing/staged.js';
 
+const override = 'echo >/run/etcd-agent/cleared && systemctl start --no-block etcd';
 test.each(['timeout', 'noRoute'] as const)(
   'a firewall is named if the agent ports fail with %s and the client ports refuse connections',
   (failure) => {
@@ -64,7 +65,7 @@ test('a slow WAL check shows how to skip it at what risk', () => {
 });
 
 test('the override remains an alternative while the quorum needs the rolled-back member, and no longer', () => {
-  const n1: StagedNode = { etcd: 'silent', waits: [waitOf('rejoinRolledBack/diskBehind')] };
+  const n1: StagedNode = { etcd: 'silent', waits: [waitOf('rejoinRolledBack/diskBehind', { override })] };
   const alternativesWith = (n2: StagedNode) =>
     diagnosisOf({ n0: survivor, n1, n2 }).problems.find(({ id }) => id === 'diskRolledBack')?.alternatives;
   expect(alternativesWith(lost)).toMatchObject([{ hosts: ['n1'] }]);
@@ -77,7 +78,7 @@ describe('if a majority was rolled back, recover comes first, and the alternativ
   });
   const reverted = (term: string, index: string, ids = 'abc'): StagedNode => ({
     etcd: 'silent',
-    waits: [waitOf('rejoinRolledBack/diskBehind', { term, index })],
+    waits: [waitOf('rejoinRolledBack/diskBehind', { term, index, override })],
     view: view(ids),
   });
   const newest = { ...survivor, view: view('xcba') };

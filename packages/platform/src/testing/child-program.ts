@@ -74,6 +74,11 @@ function transpiledSources(): string {
     entryPoints: names.map((name) => join(from, name)),
     outdir: to,
     outbase: from,
+    // The directory has no node_modules, and the child may run as a user who cannot read the checkout.
+    bundle: true,
+    splitting: true,
+    platform: 'node',
+    external: ['pino', 'systeminformation', 'ws'],
     format: 'esm',
     target: `node${process.versions.node}`,
     tsconfigRaw: {},

@@ -54,7 +54,7 @@ async function adopt(hasKey: boolean) {
   const responses: Record<string, unknown> = {
     'pki.existing': { etcd: kept, peer: kept, caKeys, problems: [], warnings: [] },
     'pki.caKey': { key: previous.key },
-    'pki.request': { etcd: request, peer: request },
+    'pki.request': { etcd: request, peer: request, client: request },
     'pki.installed': { certificates: { etcd: shared, peer: shared } },
   };
   const nodeAddresses = nodeAddressesOf(topology);

@@ -83,7 +83,7 @@ it('a bootstrapped cluster is inspected at the new addresses, without its remove
   const { cluster, change } = await setUp();
   vi.spyOn(restoreFacts, 'observeForRestore').mockResolvedValue({} as never);
   await cluster.editRecord({ unwanted: ['n2'] });
-  cluster.setAll({ handlers: { 'snapshot.list': () => ({ freeBytes: 7 }) as never } });
+  cluster.setAll({ handlers: { 'snapshot.available': () => ({ freeBytes: 7 }) as never } });
   cluster.node('n1').set({ installedVersion: '3.5.16', clientURL: 'https://10.0.0.21:2379' });
   const observe = () =>
     change.observe({ agents: async (_, addresses) => cluster.connect(addresses), defer() {} });

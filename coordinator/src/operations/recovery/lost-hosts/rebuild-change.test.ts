@@ -1,6 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
 import { readLostClusterRecord } from '../../../cluster/record/bootstrapped-record.js';
-import { readLedger, recordCertificates, updateLedger } from '../../../store/ca/ledger/ledger.js';
+import { readLedger, recordCertificates } from '../../../store/ca/ledger/ledger.js';
 import { readStateFiles } from '../../../store/state/state-files.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
 import { testTopology } from '../testing/test-state.js';
@@ -31,7 +31,6 @@ it("copies the state, then forgets the hosts and revokes their certificates, but
   const { state } = fake.cluster;
   await recordCertificates(state, { node: 'etcd0' }, [{ list: 'etcd', pem: fake.nodes[0].certificate }]);
   await recordCertificates(state, 'operator', [{ list: 'etcd', pem: fake.nodes[1].certificate }]);
-  await updateLedger(state, () => ({ delivered: { etcd0: 1 } }));
   await state.makeDirectory('tokens');
   await state.write('{}', 'tokens', 'etcd0.json');
   const record = await fake.record();
@@ -47,8 +46,7 @@ it("copies the state, then forgets the hosts and revokes their certificates, but
     'tokens/etcd0.json',
   ]);
   expect(await readLostClusterRecord(state)).toEqual(record);
-  const { certificates, revoked, delivered } = await readLedger(state);
-  expect(delivered).toEqual({});
+  const { certificates, revoked } = await readLedger(state);
   expect(revoked.etcd).toEqual([certificates[0]?.serial]);
   expect(await readStateFiles((await openLostClusterState(state.path, record))!.state)).toEqual(before);
   expect(await openLostClusterState(state.path, { ...record, bootstrapId: 'another' })).toBeUndefined();

@@ -69,7 +69,6 @@ it.each([
     );
     node.handlers['pki.request'] = () => ({
       ...requests,
-      client: undefined,
       present: { peer, addresses: ips },
     });
     const [issued] = await issueCertificatesForNodes(cluster, [node.link], report);

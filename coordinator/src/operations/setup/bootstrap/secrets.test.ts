@@ -29,6 +29,7 @@ async function setUp(section: string, { isNew = true, isLost = false } = {}) {
       node.handlers['s3.status'] = () => ({ config }) as never;
       return cluster.history.push(`send to ${node.name}`) as never;
     };
+    node.handlers['login.get'] = () => ({ login: null });
     node.handlers['login.set'] = () => cluster.history.push(`send to ${node.name}`) as never;
   }
   const stored = await openCluster(cluster.state.path);
