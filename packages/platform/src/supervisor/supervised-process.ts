@@ -163,7 +163,14 @@ async function environmentOf(files: Files, unit: EtcdUnit): Promise<Readonly<Rec
   } catch (error) {
     throw new ServiceError('start', `${unit.environmentFile} cannot be read`, false, error);
   }
-  return Object.fromEntries(parseEnvFile(text).values);
+  const { lines, values } = parseEnvFile(text);
+  // Such a value has swallowed the following settings, which may include the data directory.
+  const unterminated = lines.find((each) => each.kind === 'assignment' && each.value.includes('\n'));
+  if (unterminated !== undefined) {
+    const where = `${unit.environmentFile} line ${unterminated.line}`;
+    throw new ServiceError('start', `${where} has an unterminated quote`, false);
+  }
+  return Object.fromEntries(values);
 }
 
 /**
