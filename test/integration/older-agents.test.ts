@@ -152,9 +152,9 @@ describe.runIf(needs(`release ${oldestRelease}`))('a cluster in which two of thr
 
   test.each([
     'restart --yes',
-    'member remove etcd0 --yes',
+    'member remove etcd2 --yes',
     'member replace etcd0 --yes',
-    'certs renew',
+    'defrag --yes',
     'bootstrap --yes',
     'restore latest --yes --confirm test',
     'recover --yes --confirm test',
@@ -178,15 +178,22 @@ describe.runIf(needs(`release ${oldestRelease}`))('a cluster in which two of thr
     expectExit(bundle, 0, 'etcd0 is not included');
   });
 
-  test('the cluster is healthy once they are upgraded', async () => {
-    for (const node of cluster.nodes.slice(0, 2)) await upgradeAgent(node);
-    await waitFor(
-      'a healthy cluster',
-      async () => (await cluster.coordinator(['status'])).code === 0,
-      60_000,
-      500,
-    );
-    expect(await value()).toBe('value');
+  test('a renewal and a revocation reach the current agent, and name the upgrade for the others', async () => {
+    await cluster.must(['certs', 'client', 'app', '--out', join(cluster.dir, 'app')]);
+    for (const command of ['certs renew', 'certs revoke app --yes'])
+      expectExit(await cluster.coordinator(command.split(' ')), 3, 'install etcd0 --package');
+  });
+
+  test('a node with an old agent can be removed, and then blocks nothing', async () => {
+    await upgradeAgent(cluster.node('etcd1'));
+    const { code, stderr } = await cluster.coordinator(['member', 'remove', 'etcd0', '--yes']);
+    // With two members left, the restart after the revocation stays pending.
+    expect(code, stderr).toBe(3);
+    expect((await status()).members.map(({ name }) => name).sort()).toEqual(['etcd1', 'etcd2']);
+    await cluster.must(['snapshot', 'list']);
+    const without = await apply((text) => text.replace(/.*name: etcd0.*\n/, ''), '--no-restart');
+    expect(without.stdout + without.stderr).toContain('etcd0 was not notified of its removal');
+    expect(cluster.record().unwanted).toEqual([]);
   });
 });
 
@@ -220,9 +227,9 @@ async function value(): Promise<string> {
   return (await valuesWithPrefix(cluster, 'key')).join();
 }
 
-function apply(edit: (text: string) => string) {
+function apply(edit: (text: string) => string, ...options: string[]) {
   cluster.writeTopology(edit(readFileSync(join(cluster.stateDir, 'cluster.yaml'), 'utf8')));
-  return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes']);
+  return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes', ...options]);
 }
 
 async function status() {

@@ -5,10 +5,10 @@ import type { ExitCodeName, Failure } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { type AgentConnections, connectToNodes } from '../link/connect.js';
-import { asHostOfOtherCluster, toNodeFailure } from '../link/dial-error.js';
+import { AgentTooOldFailure, asHostOfOtherCluster, toNodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
 import type { ReconnectPolicy } from '../link/reconnect.js';
-import { type Cluster, clusterLinkCredentials } from '../record/open-cluster.js';
+import { type Cluster, clusterLinkCredentials, readClusterRecord } from '../record/open-cluster.js';
 
 interface AgentResponse<T> {
   readonly nodeAddress: NodeAddress;
@@ -27,9 +27,23 @@ export interface AgentResponses<T> {
 
 /**
  * Connects to the agents, runs `act` and closes the connections. Never enrols a node or consumes a join token. If
- * `mayBeExpired` is set, expired agent certificates are accepted.
+ * `mayBeExpired` is set, expired agent certificates are accepted. Refuses an agent that is too old.
  */
-export async function withAgents<T>(
+export function withAgents<T>(
+  cluster: Cluster,
+  nodeAddresses: readonly NodeAddress[],
+  act: (connections: AgentConnections) => Promise<T>,
+  mayBeExpired = false,
+): Promise<T> {
+  const checked = async (connections: AgentConnections) => {
+    await refuseOldAgents(cluster, connections);
+    return act(connections);
+  };
+  return withAvailableAgents(cluster, nodeAddresses, checked, mayBeExpired);
+}
+
+/** Like `withAgents`, but an agent that is too old is only listed among the failures. */
+export async function withAvailableAgents<T>(
   cluster: Cluster,
   nodeAddresses: readonly NodeAddress[],
   act: (connections: AgentConnections) => Promise<T>,
@@ -43,7 +57,32 @@ export async function withAgents<T>(
   }
 }
 
-/** Like `withAgents`, but returns the open connections. The caller must close them. */
+/**
+ * Throws one failure for all the agents that are too old, because a command would otherwise take their hosts for lost.
+ * It exempts removed nodes, which upgrades skip, and the `dispensable` ones.
+ */
+export async function refuseOldAgents(
+  { state }: Cluster,
+  { failures }: AgentConnections,
+  dispensable: readonly string[] = [],
+): Promise<void> {
+  const old = failures.flatMap(({ nodeAddress: { name }, failure }) =>
+    failure instanceof AgentTooOldFailure && !dispensable.includes(name)
+      ? [{ name, version: failure.version }]
+      : [],
+  );
+  if (old.length === 0) return;
+  const removed = (await readClusterRecord(state))?.unwanted ?? [];
+  const needed = old.filter(({ name }) => !removed.includes(name));
+  if (needed.length === 0) return;
+  const versions = [...new Set(needed.map(({ version }) => version))].join(' or ');
+  throw new AgentTooOldFailure(
+    needed.map(({ name }) => name),
+    versions,
+  );
+}
+
+/** Like `withAvailableAgents`, but returns the open connections. The caller must close them. */
 export async function connectToAgents(
   cluster: Cluster,
   nodeAddresses: readonly NodeAddress[],

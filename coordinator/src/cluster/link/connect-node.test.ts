@@ -9,7 +9,6 @@ import { issueAgentCertificate, issueMonitorCertificate } from '../../store/ca/i
 import { caKeyId, readAuthority } from '../../store/ca/signing-authority.js';
 import { certifiedCluster } from '../../testing/certified-cluster.js';
 import { failingCall } from '../../testing/fake-node.js';
-import { connectToNodes } from './connect.js';
 import { connectToNode, type NodeConnectOptions } from './connect-node.js';
 import { agentNetwork, dialNode, matchesCertificatePin } from './dial-node.js';
 import * as enrolNodeModule from './enrol-node.js';
@@ -18,7 +17,6 @@ import { readNodeRecord, saveNodeRecord } from './node-records.js';
 
 async function setUp() {
   const { state, nodes } = await certifiedCluster();
-  vi.mocked(connectToNodes).mockRestore();
   const [{ address, identity, link }] = nodes;
   const now = new Date();
   const credentials = { ...identity, key: '' };
@@ -189,16 +187,14 @@ it.each(['0.6.0', '0.6.0+20270102033402.g6b39e0ec', '0.10.0'])(
   },
 );
 
-it('refuses an agent before 0.6.0 with the command that upgrades it, instead of treating its host as lost', async () => {
-  const { state, host, address, credentials } = await setUp();
+it('refuses an agent before 0.6.0 with the command that upgrades it', async () => {
+  const { host, connect } = await setUp();
   host.hello = { ...host.hello, version: '0.5.0+20270102033402.g6b39e0ec' };
-  const options = { state, cluster: 'c1', credentials, mayEnrol: false };
-  const parts = {
-    exit: 'refused',
-    what: expect.stringMatching(/^etcd-agent 0\.5\.0\S+ on n0 is too old/),
-    next: expect.stringContaining('install n0 --package FILES'),
-  };
-  await expect(connectToNodes([address], options)).rejects.toMatchObject({ parts });
-  const { failures } = await connectToNodes([address], { ...options, reconnect: 'once' });
-  expect(failures).toMatchObject([{ failure: { parts } }]);
+  await expect(connect()).rejects.toMatchObject({
+    parts: {
+      exit: 'refused',
+      what: expect.stringMatching(/^etcd-agent 0\.5\.0\S+ on n0 is too old/),
+      next: expect.stringContaining('install n0 --package FILES'),
+    },
+  });
 });

@@ -3,7 +3,7 @@ import { rerunAdvice } from '../../base/advice/retry.js';
 import { Failure } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { connectToNode, type NodeConnectOptions } from './connect-node.js';
-import { AgentTooOldFailure, toNodeFailure } from './dial-error.js';
+import { toNodeFailure } from './dial-error.js';
 import type { NodeLink } from './dial-node.js';
 import { diagnoseMissedCaRotation } from './missed-rotation.js';
 
@@ -12,11 +12,7 @@ export interface AgentConnections {
   readonly failures: readonly { readonly nodeAddress: NodeAddress; readonly failure: Failure }[];
 }
 
-/**
- * Connects to all nodes in parallel. Per-node errors are returned in `failures` rather than thrown, except that an agent
- * that is too old throws AgentTooOldFailure. A command would otherwise take its host for lost, and replace or exclude it.
- * Callers that only report unreachable agents, and so do not wait for them, find that error in `failures` too.
- */
+/** Connects to all nodes in parallel. Per-node errors are returned in `failures` rather than thrown. */
 export async function connectToNodes(
   nodeAddresses: readonly NodeAddress[],
   options: NodeConnectOptions,
@@ -32,27 +28,10 @@ export async function connectToNodes(
       }
     }),
   );
-  const links = outcomes.flatMap(({ link }) => link ?? []);
-  const failures = outcomes.flatMap(({ failed }) => failed ?? []);
-  const refusal = combineTooOldFailures(failures);
-  if (refusal !== undefined && (options.reconnect ?? 'persistent') === 'persistent') {
-    for (const link of links) link.close();
-    throw refusal;
-  }
-  return { links, failures };
-}
-
-/** Returns one failure, with one command, for all the agents that are too old. */
-function combineTooOldFailures(failures: AgentConnections['failures']): AgentTooOldFailure | undefined {
-  const old = failures.flatMap(({ nodeAddress, failure }) =>
-    failure instanceof AgentTooOldFailure ? [{ node: nodeAddress.name, version: failure.version }] : [],
-  );
-  if (old.length === 0) return undefined;
-  const versions = new Set(old.map(({ version }) => version));
-  return new AgentTooOldFailure(
-    old.map(({ node }) => node),
-    [...versions].join(' or '),
-  );
+  return {
+    links: outcomes.flatMap(({ link }) => (link === undefined ? [] : [link])),
+    failures: outcomes.flatMap(({ failed }) => (failed === undefined ? [] : [failed])),
+  };
 }
 
 /**

@@ -38,6 +38,8 @@ export interface Change<Observed, Plan, Result> {
    * log cannot be written.
    */
   readonly urgent?: boolean;
+  /** The nodes that count as unreachable if their agents are too old. Any other such agent refuses the change. */
+  readonly dispensableAgents?: readonly string[] | 'all';
   /** If true for what it has observed, the change runs even if the agents have a newer copy of the state. */
   endsOutage?(observed: Observed): boolean;
   observe(scope: ResourceScope): Promise<Observed>;

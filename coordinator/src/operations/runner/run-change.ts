@@ -12,7 +12,7 @@ import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { withAlertsSuppressed, withMaintenancePaused } from '../../cluster/agents/agent-lease.js';
 import { dependentUnitWarnings } from '../../cluster/agents/plan/dependents.js';
-import { connectToAgents, withAgents } from '../../cluster/agents/query-agents.js';
+import { connectToAgents, refuseOldAgents, withAgents } from '../../cluster/agents/query-agents.js';
 import { queryDependentUnits } from '../../cluster/agents/query-dependents.js';
 import type { AgentConnections } from '../../cluster/link/connect.js';
 import { findConflictsOfStop, isRepair } from '../../cluster/patroni/observe-patroni.js';
@@ -172,6 +172,8 @@ class Run<O, P, R> implements ResourceScope {
   ): Promise<AgentConnections> {
     const connections = await connectToAgents(cluster, nodeAddresses, mayBeExpired);
     for (const link of connections.links) this.defer(() => link.close());
+    const { dispensableAgents } = this.change;
+    if (dispensableAgents !== 'all') await refuseOldAgents(cluster, connections, dispensableAgents);
     const record = this.change.urgent === true ? undefined : await readClusterRecord(this.state);
     if (record !== undefined) {
       refuseStaleState(record, connections);

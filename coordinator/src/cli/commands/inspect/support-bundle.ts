@@ -12,9 +12,9 @@ import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
 import {
   type AgentResponses,
-  connectToAgents,
   failedAgentNotes,
   queryAgents,
+  withAvailableAgents,
 } from '../../../cluster/agents/query-agents.js';
 import { readNewestEvents } from '../../../cluster/events/read-events.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
@@ -76,21 +76,13 @@ interface Collected {
 
 const eventsMax = 1_000;
 
-/** Like `status`, this reports an agent that is unreachable or too old, and continues without it. */
-async function queryFiles(cluster: Cluster) {
-  const connections = await connectToAgents(cluster, cluster.nodeAddresses, false, 'once');
-  try {
-    return await queryAgents(connections, filesOfNode);
-  } finally {
-    for (const link of connections.links) link.close();
-  }
-}
-
 /** Collects versions, status, events and recent logs. Excludes private keys, tokens and etcd data. */
 async function collect(cluster: Cluster): Promise<Collected> {
   const [status, responses] = await Promise.all([
     orError(async () => statusDocument(diagnose(await gatherClusterFacts(cluster)))),
-    queryFiles(cluster),
+    withAvailableAgents(cluster, cluster.nodeAddresses, (connections) =>
+      queryAgents(connections, filesOfNode),
+    ),
   ]);
   const versions = {
     coordinator: version,

@@ -1,6 +1,6 @@
 /** Gives the agents a new backup key at once. Otherwise, they would encrypt further snapshots to a lost or exposed one. */
 import { Failure } from '../../../base/failure.js';
-import { queryAgents, withAgents } from '../../../cluster/agents/query-agents.js';
+import { queryAgents, withAvailableAgents } from '../../../cluster/agents/query-agents.js';
 import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import { type Cluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { s3UploadSecret } from '../../../cluster/secrets/configure-uploads.js';
@@ -14,8 +14,10 @@ export async function sendBackupKey(cluster: Cluster): Promise<string[]> {
   const consequence = 'the new recovery file does not open the snapshots of';
   try {
     const config = await s3UploadSecret.read(state, settings);
-    const { unreachable } = await withAgents(cluster, desiredNodes(nodeAddresses, record), (connections) =>
-      queryAgents(connections, (link) => s3UploadSecret.send(link, config)),
+    const { unreachable } = await withAvailableAgents(
+      cluster,
+      desiredNodes(nodeAddresses, record),
+      (connections) => queryAgents(connections, (link) => s3UploadSecret.send(link, config)),
     );
     return unreachable.map(
       ({ nodeAddress, failure }) => `${consequence} ${nodeAddress.name}: ${failure.parts.what}`,

@@ -1,5 +1,5 @@
 import { type Warning, warning } from '../../../base/advice/warning.js';
-import { queryAgents, withAgents } from '../../../cluster/agents/query-agents.js';
+import { queryAgents, withAvailableAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -21,7 +21,7 @@ export async function retireNodes(
   const failures = connections.failures.filter(({ nodeAddress }) => enrolled.has(nodeAddress.name));
   const dialled = [...links, ...failures].map(({ nodeAddress }) => nodeAddress.name);
   const others = nodes.filter(({ name }) => enrolled.has(name) && !dialled.includes(name));
-  const { unreachable } = await withAgents(cluster, others, (more) =>
+  const { unreachable } = await withAvailableAgents(cluster, others, (more) =>
     queryAgents({ links: [...links, ...more.links], failures: [...failures, ...more.failures] }, (link) =>
       link.call('node.retire', { generation }),
     ),

@@ -1,7 +1,7 @@
 /** Revokes a node's certificates when the node is removed from the topology. */
 
 import type { OutputNote } from '../../../base/advice/next-step.js';
-import { failedAgentNotes, withAgents } from '../../../cluster/agents/query-agents.js';
+import { failedAgentNotes, withAvailableAgents } from '../../../cluster/agents/query-agents.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import { enrolledNodes } from '../../../cluster/link/node-records.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -29,7 +29,9 @@ export async function recordCertificatesBeforeRemoval(
   const others = nodeAddresses.filter(
     ({ name }) => dropped.includes(name) && !dialled.includes(name) && !isNodeInLedger(ledger, name),
   );
-  await withAgents(cluster, others, (connections) => recordInstalledCertificates(state, connections.links));
+  await withAvailableAgents(cluster, others, (connections) =>
+    recordInstalledCertificates(state, connections.links),
+  );
 }
 
 /**

@@ -73,6 +73,8 @@ export function removeMemberChange(
     interruptsMembers: true,
     excludesMaintenance: false,
     duringAdoption: 'refused',
+    // A host must not be able to prevent its removal.
+    dispensableAgents: [node],
     async observe(scope) {
       nodeAddressOf(await openCluster(context.stateDir), node, 'member remove');
       const removal = await openRemoval(context, node);

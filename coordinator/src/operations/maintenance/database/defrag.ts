@@ -4,7 +4,7 @@ import { systemClock } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { Warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
-import { connectToAgents } from '../../../cluster/agents/query-agents.js';
+import { connectToAgents, refuseOldAgents } from '../../../cluster/agents/query-agents.js';
 import { queryLatencies } from '../../../cluster/agents/query-latencies.js';
 import type { AgentConnections } from '../../../cluster/link/connect.js';
 import type { ClusterState } from '../../../cluster/members/plan/member-states.js';
@@ -134,6 +134,7 @@ async function observeNodes(
     return connections;
   });
   const [state, connections] = await Promise.all([maintenance.observe(), reaching]);
+  await refuseOldAgents(cluster, connections);
   // Defragmentation publishes no configuration, so a stale state directory must not delay the recovery from NOSPACE.
   if (!hasNoSpaceAlarm(state)) refuseStaleState(record, connections);
   const predicted = state.members.filter(

@@ -76,6 +76,7 @@ export class RenewCertificatesChange implements Change<Observed, RenewPlan, Cert
   readonly interruptsMembers = false;
   readonly excludesMaintenance = false;
   readonly duringAdoption = 'refused';
+  readonly dispensableAgents = 'all';
   /** The current time, read only once so that recomputing the plan selects the same certificates for renewal. */
   private readonly now = new Date();
   private rehearsed!: Rehearsed;

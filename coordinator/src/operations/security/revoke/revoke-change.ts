@@ -61,6 +61,8 @@ export function revokeCertificatesChange(
     interruptsMembers: false,
     excludesMaintenance: false,
     duringAdoption: 'refused',
+    // A compromised node must not be able to prevent a revocation.
+    dispensableAgents: 'all',
     observe: async (scope) => observe(scope, await openCluster(stateDir), target),
     plan: (observed) =>
       planRevoke(target, {

@@ -48,6 +48,8 @@ export function revokeNodeChange(
     interruptsMembers: false,
     excludesMaintenance: true,
     duringAdoption: 'refused',
+    // A compromised node must not be able to prevent a revocation.
+    dispensableAgents: 'all',
     async observe(scope) {
       const cluster = await openCluster(stateDir);
       const { state, nodeAddresses } = cluster;
