@@ -193,7 +193,7 @@ export { type HistogramTotals, type LatencyMetrics, parseLatencyMetrics } from '
 export type { ProcessExit } from './logs/classify-exits.js';
 export { classifyExits } from './logs/classify-exits.js';
 export type { CorruptionCode, ExitCause, OtherExitCause } from './logs/exit-patterns.js';
-export { describeExitCause, isCorruption } from './logs/exit-patterns.js';
+export { isCorruption } from './logs/exit-patterns.js';
 export { failedLogins } from './logs/failed-logins.js';
 export { exitMessage } from './logs/log-lines.js';
 export {

@@ -336,7 +336,6 @@ describe('real etcd with an invalid environment', () => {
 
   it('exits in 3.4 and later if an option is set both as a flag and as a variable', async () => {
     for (const text of installedEtcdVersions('3.4.23', '3.5.30', '3.6.18', '3.7.5')) {
-      expect(featuresOf(parseEtcdVersion(text)!).flagAndVariable).toBe('exits');
       const process = new EtcdProcess(etcdBinary(text), { ETCD_NAME: 'a' }, ['--name', 'b']);
       try {
         expect(await process.exit(20_000)).toBe(1);
@@ -347,15 +346,15 @@ describe('real etcd with an invalid environment', () => {
     }
   });
 
-  it('accepts experimental variables and v2 API flags only in the versions listed as supporting them', async () => {
+  it('accepts experimental variables before 3.7, and v2 API flags only in the versions listed as supporting them', async () => {
     for (const text of installedEtcdVersions('3.4.23', '3.5.30', '3.6.18', '3.7.5')) {
-      const { experimentalPrefix, v2Api } = featuresOf(parseEtcdVersion(text)!);
+      const { v2Api } = featuresOf(parseEtcdVersion(text)!);
       const variable = { ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: 'true', ETCD_DATA_DIR: '/dev/null/x' };
       const flags = ['--enable-v2=false', '--data-dir', '/dev/null/x'];
       const byVariable = new EtcdProcess(etcdBinary(text), variable);
       const byFlag = new EtcdProcess(etcdBinary(text), {}, flags);
       await Promise.all([byVariable.exit(20_000), byFlag.exit(20_000)]);
-      expect(environmentWarning.test(byVariable.log), `${text}: ${byVariable.log}`).toBe(!experimentalPrefix);
+      expect(environmentWarning.test(byVariable.log), `${text}: ${byVariable.log}`).toBe(text === '3.7.5');
       expect(byFlag.log.includes('flag provided but not defined'), `${text}: ${byFlag.log}`).toBe(
         v2Api === 'removed',
       );

@@ -316,7 +316,6 @@ export {
   s3SettingsSchema,
   serializeUploadConfig,
   type UploadConfig,
-  type UploadedSnapshot,
   type UploadProblem,
   type UploadResult,
   type UploadStatus,

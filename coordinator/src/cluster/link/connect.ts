@@ -84,7 +84,7 @@ export async function withProbeListeners<T>(links: readonly NodeLink[], check: (
  * Combines node failures into one Failure, keeping each message. An authentication or trust error (`identity`)
  * determines the exit code if there is one. Otherwise, the first failure does.
  */
-export function combineNodeFailures(failures: AgentConnections['failures'], next?: string): Failure {
+export function combineNodeFailures(failures: AgentConnections['failures']): Failure {
   const [first, ...rest] = failures;
   const isInterrupted = failures.every(({ failure }) => failure.parts.exit === 'interrupted');
   if (first !== undefined && (rest.length === 0 || isInterrupted)) return first.failure;
@@ -96,6 +96,6 @@ export function combineNodeFailures(failures: AgentConnections['failures'], next
     where: failures.map(({ failure }) =>
       [failure.parts.what, failure.parts.cause].filter(Boolean).join(': '),
     ),
-    ...(next !== undefined ? { next } : nexts.length > 0 ? { next: nexts.join('\n') } : {}),
+    ...(nexts.length > 0 ? { next: nexts.join('\n') } : {}),
   });
 }

@@ -18,19 +18,16 @@ type Connected = Omit<ConnectedClient, 'node'>;
 type Sample = ReadonlyMap<string, PlaintextConnections>;
 
 /**
- * Lists the applications connected to `members`, or to all members. Pass the links to all agents, because each one
- * identifies its own connections. A member whose agent does not respond is skipped.
+ * Lists the applications connected to the members. Pass the links to all agents, because each one identifies its own
+ * connections. A member whose agent does not respond is skipped.
  */
 export async function listConnectedClients(
   links: AgentConnections['links'],
   nodeAddresses: readonly NodeAddress[],
-  members: readonly string[] = nodeAddresses.map(({ name }) => name),
 ): Promise<ConnectedClient[]> {
-  const queried = links.filter(({ nodeAddress }) => members.includes(nodeAddress.name));
-  if (queried.length === 0) return [];
   const samples = [await sampleSockets(links), await sampleSockets(links)] as const;
   const unreported = nodeAddresses.filter(({ name }) => !samples[1].has(name));
-  const sampled = queried.filter(({ nodeAddress }) => samples[1].has(nodeAddress.name));
+  const sampled = links.filter(({ nodeAddress }) => samples[1].has(nodeAddress.name));
   const responded = await collectAnswers(sampled, 'the connected clients', async (link) => {
     const dns =
       unreported.length === 0 ? undefined : (await resolveNodeHostnames([link], nodeAddresses))[0]?.report;

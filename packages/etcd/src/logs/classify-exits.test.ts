@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { describe, expect, it, test } from 'vitest';
 import { classifyExits } from './classify-exits.js';
-import { describeExitCause, isCorruption } from './exit-patterns.js';
+import { isCorruption } from './exit-patterns.js';
 
 const logOf = (name: string) =>
   readFileSync(new URL(`../testdata/ends/${name}.log`, import.meta.url), 'utf8');
@@ -198,7 +198,6 @@ describe('exit causes', () => {
       'tocommit',
     ]);
     expect(isCorruption('ioError')).toBe(false);
-    expect(describeExitCause('noSpace')).toBe('the disk is full');
   });
 });
 

@@ -9,19 +9,21 @@
 import type { EtcdMinor } from '../versions/versions.js';
 
 /** Kinds of data corruption that keep a member from starting. */
-export type CorruptionCode =
-  /** A WAL record is corrupt. */
-  | 'walCrc'
-  /** The WAL is empty or lacks entries that the snapshot requires. */
-  | 'walMissing'
-  /** The database file for a raft snapshot is missing. */
-  | 'snap'
-  /** The database file is invalid or its pages are inconsistent. */
-  | 'bolt'
-  /** Reading the database caused a memory fault: the file is truncated or the disk is unreadable. */
-  | 'boltFault'
-  /** The raft log is missing entries that this member had previously stored. */
-  | 'tocommit';
+const corruptions = [
+  // A WAL record is corrupt.
+  'walCrc',
+  // The WAL is empty or lacks entries that the snapshot requires.
+  'walMissing',
+  // The database file for a raft snapshot is missing.
+  'snap',
+  // The database file is invalid or its pages are inconsistent.
+  'bolt',
+  // Reading the database caused a memory fault: the file is truncated or the disk is unreadable.
+  'boltFault',
+  // The raft log is missing entries that this member had previously stored.
+  'tocommit',
+] as const;
+export type CorruptionCode = (typeof corruptions)[number];
 
 /** Exit causes that do not indicate corruption. Discarding the data would not fix any of them. */
 export type OtherExitCause =
@@ -187,45 +189,10 @@ export const exitPatterns: readonly ExitPattern[] = [
   },
 ];
 
-const corruptions: Readonly<Record<CorruptionCode, string>> = {
-  walCrc: 'a WAL record is corrupt',
-  walMissing: 'its WAL is empty or lacks entries that its snapshot requires',
-  snap: 'the database file for its raft snapshot is missing',
-  bolt: 'its database is corrupt',
-  boltFault: 'its database is truncated or unreadable',
-  tocommit: 'its raft log has lost entries',
-};
-
-const others: Readonly<Record<OtherExitCause, string>> = {
-  ioError: 'the disk reports I/O errors',
-  noSpace: 'the disk is full',
-  outOfMemory: 'the kernel killed it for lack of memory',
-  readOnly: 'the file system is read-only',
-  permission: 'etcd lacks permission to read or write its files',
-  dataDirInUse: 'another process has locked the data directory',
-  portInUse: 'another process is listening on its port',
-  addressNotHere: 'its listen address is not assigned to this host',
-  tls: 'its certificates or keys cannot be used',
-  flags: 'its settings are invalid or conflict with each other',
-  joinMismatch: 'its configured member list does not match the cluster',
-  alreadyBootstrapped: 'the member was already bootstrapped, but its data is missing',
-  peersUnreachable: 'it could not fetch cluster information from any peer',
-  inconsistent: 'its data differs from that of its peers',
-  otherVersion: 'its data was written by an incompatible etcd version',
-  tooManyLearners: 'its database lists voters as learners, which this etcd version rejects',
-  removed: 'the member was removed from the cluster',
-  stopped: 'it was stopped by a signal',
-};
-
-/** Returns a short description of an exit cause, for use in a message about an etcd member. */
-export function describeExitCause(code: ExitCause): string {
-  return { ...corruptions, ...others }[code];
-}
-
 /**
  * Whether an exit cause indicates corrupt data. `boltFault` counts as corruption but can also result from a failing
  * disk, so callers should first check that the whole database file is readable.
  */
 export function isCorruption(code: ExitCause): code is CorruptionCode {
-  return Object.hasOwn(corruptions, code);
+  return corruptions.includes(code as CorruptionCode);
 }

@@ -71,7 +71,7 @@ describe('etcd versions', () => {
     await fc.assert(
       fc.property(any, (each) => {
         if (checkVersionSupport(each).kind !== 'refuse')
-          expect(featuresOf(each).gatewayPaths.length).toBeGreaterThan(0);
+          expect(featuresOf(each).restorePrograms.length).toBeGreaterThan(0);
       }),
     );
   });
@@ -91,7 +91,7 @@ describe('etcd versions', () => {
   ] as const)(
     'the feature table for etcd %s says that learners are supported: %s, and that adding a member needs a connection to: %s',
     (text, learners, addNeeds) => {
-      expect(featuresOf(version(text))).toMatchObject({ learners, addNeeds, hashKV: true });
+      expect(featuresOf(version(text))).toMatchObject({ learners, addNeeds });
     },
   );
 

@@ -32,33 +32,10 @@ export interface MinorFeatures {
   readonly v2Api: 'onByDefault' | 'offByDefault' | 'removed';
   /** Whether etcd can detect corruption by comparing the members' compaction hashes. */
   readonly compactHashCheck: boolean;
-  /** Whether `ETCD_EXPERIMENTAL_*` variables are supported. */
-  readonly experimentalPrefix: boolean;
-  /** Whether `ETCD_LISTEN_METRICS_URLS` is supported. */
-  readonly listenMetricsURLs: boolean;
-  /**
-   * Whether `ETCD_STRICT_RECONFIG_CHECK` is on by default. True for all versions so far, so the variable is never
-   * written to etcd.conf.
-   */
-  readonly strictReconfigCheckDefault: boolean;
-  /**
-   * What happens if an option is set by both a flag and an environment variable: either the flag wins and etcd logs a
-   * warning, or etcd exits.
-   */
-  readonly flagAndVariable: 'flagWins' | 'exits';
-  /** URL prefixes of the JSON gateway, in order of preference. */
-  readonly gatewayPaths: readonly string[];
   /** The API version that etcdctl uses if `ETCDCTL_API` is not set. */
   readonly etcdctlApiDefault: 2 | 3;
-  /**
-   * Whether MemberList honors the request's `linearizable` field. If false, the member always responds from its local
-   * state.
-   */
-  readonly memberListLinearizable: boolean;
   /** Whether etcd supports passwordless users, who authenticate with a client certificate. */
   readonly passwordless: boolean;
-  /** Whether the HashKV RPC is supported. */
-  readonly hashKV: boolean;
   /** Whether a keys-only range response includes each key's lease ID. */
   readonly keysOnlyReportsLease: boolean;
   /** The tools that provide `snapshot restore`, in order of preference. */
@@ -112,15 +89,8 @@ const since33: MinorFeatures = {
   logOutputs: false,
   v2Api: 'onByDefault',
   compactHashCheck: false,
-  experimentalPrefix: true,
-  listenMetricsURLs: true,
-  strictReconfigCheckDefault: true,
-  flagAndVariable: 'flagWins',
-  gatewayPaths: ['/v3beta'],
   etcdctlApiDefault: 2,
-  memberListLinearizable: false,
   passwordless: false,
-  hashKV: true,
   keysOnlyReportsLease: true,
   restorePrograms: ['etcdctl'],
   replaysLog: false,
@@ -137,8 +107,6 @@ const since34: MinorFeatures = {
   logger: 'capnslogByDefault',
   logOutputs: true,
   v2Api: 'offByDefault',
-  flagAndVariable: 'exits',
-  gatewayPaths: ['/v3', '/v3beta'],
   etcdctlApiDefault: 3,
   replaysLog: true,
 };
@@ -146,8 +114,6 @@ const since35: MinorFeatures = {
   ...since34,
   preVote: 'onByDefault',
   logger: 'zapOnly',
-  gatewayPaths: ['/v3'],
-  memberListLinearizable: true,
   restorePrograms: ['etcdutl', 'etcdctl'],
   minUpgradeSource: '3.5.32',
 };
@@ -162,7 +128,6 @@ const since36: MinorFeatures = {
 };
 const since37: MinorFeatures = {
   ...since36,
-  experimentalPrefix: false,
   keysOnlyReportsLease: false,
   minUpgradeTarget: '3.7.4',
   minUpgradeSource: undefined,

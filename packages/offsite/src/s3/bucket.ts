@@ -112,13 +112,9 @@ export class Bucket {
   }
 
   /** Removes the parts that killed uploads left behind, and returns the number of uploads. */
-  async abortStaleUploads(
-    prefix: string,
-    olderThanMs: number,
-    only: (key: string) => boolean = () => true,
-  ): Promise<number> {
+  async abortStaleUploads(prefix: string, olderThanMs: number): Promise<number> {
     const uploads = await listUnfinishedUploads(this.#client, prefix);
-    const stale = uploads.filter(({ key, ageMs = 0 }) => ageMs >= olderThanMs && only(key));
+    const stale = uploads.filter(({ ageMs = 0 }) => ageMs >= olderThanMs);
     for (const { key, uploadId } of stale)
       await abortUpload(this.#client, key, uploadId).catch(ignoreNotFound);
     return stale.length;

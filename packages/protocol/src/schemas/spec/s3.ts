@@ -75,7 +75,6 @@ export const uploadedSnapshotSchema = z.strictObject({
   revision: uint64Schema,
   bytes: z.int().min(1),
 });
-export type UploadedSnapshot = z.infer<typeof uploadedSnapshotSchema>;
 
 export const uploadResultSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('uploaded'), snapshot: uploadedSnapshotSchema }),
