@@ -46,15 +46,14 @@ export class DirectoryGate implements FileGate {
 
   /** Covers a directory until the returned function is called. */
   add(path: string): () => void {
-    const directory = this.directories.get(path) ?? {
+    const directory = this.directories.getOrInsert(path, {
       path,
       accesses: new Set(),
       users: 0,
       failure: undefined,
       probedMs: Number.NEGATIVE_INFINITY,
       probing: undefined,
-    };
-    this.directories.set(path, directory);
+    });
     directory.users += 1;
     return () => {
       directory.users -= 1;

@@ -109,9 +109,7 @@ function step<T extends object>(
  * but no other step may move the data directory while it writes there.
  */
 function serialize<T>({ host }: RpcCallContext, act: () => Promise<T>): Promise<T> {
-  const mutex = stepMutexes.get(host) ?? new Mutex();
-  stepMutexes.set(host, mutex);
-  return mutex.run(act);
+  return stepMutexes.getOrInsert(host, new Mutex()).run(act);
 }
 
 async function recordStep(

@@ -136,8 +136,7 @@ function firewalld(
   unreachable: readonly string[],
   isNewCluster: boolean,
 ): PreflightFinding[] {
-  return [...new Set(ports.map(({ zone }) => zone))].map((zone) => {
-    const inZone = ports.filter((each) => each.zone === zone);
+  return [...Map.groupBy(ports, ({ zone }) => zone)].map(([zone, inZone]) => {
     const inState = (state: FirewallPort['state']) => inZone.filter((each) => each.state === state);
     const closed = inState('closed');
     const temporary = inState('runtimeOnly');

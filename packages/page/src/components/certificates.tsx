@@ -8,13 +8,10 @@ import { Panel, PanelRow } from './panel.js';
 
 export function Certificates({ certificates }: { certificates: readonly LiveCertificate[] }) {
   const [isExpanded, setExpanded] = useState(false);
-  const groups = new Map<string, LiveCertificate[]>();
   // An untrusted certificate can have years left, and must not be at the end of the list.
   const isGood = ({ standing }: LiveCertificate) => Number(standing === 'good');
-  for (const each of certificates.toSorted((a, b) => isGood(a) - isGood(b))) {
-    const key = `${each.name} ${each.daysLeft} ${each.standing}`;
-    groups.set(key, [...(groups.get(key) ?? []), each]);
-  }
+  const sorted = certificates.toSorted((a, b) => isGood(a) - isGood(b));
+  const groups = Map.groupBy(sorted, ({ name, daysLeft, standing }) => `${name} ${daysLeft} ${standing}`);
   const [first] = certificates;
   const expiry = first && `earliest expiry ${formatDate(new Date(first.notAfter))}`;
   const isHealthy = first !== undefined && certificates.every(isGood);

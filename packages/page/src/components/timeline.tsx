@@ -24,11 +24,8 @@ export function Timeline({ cluster }: { cluster: LiveCluster }) {
   const [source, setSource] = useState<keyof typeof sources>('all');
   // The page renders every second, and this is by far its longest list.
   const days = useMemo(() => {
-    const byDay = new Map<string, TimelineEntry[]>();
-    for (const entry of timeline.filter((each) => source === 'all' || each.source === source)) {
-      const day = formatDate(new Date(entry.at));
-      byDay.set(day, [...(byDay.get(day) ?? []), entry]);
-    }
+    const shown = timeline.filter((each) => source === 'all' || each.source === source);
+    const byDay = Map.groupBy(shown, ({ at }) => formatDate(new Date(at)));
     const today = formatDate(new Date(observedAt));
     return [...byDay].map(([day, entries]) => (
       <div key={day}>

@@ -11,8 +11,7 @@ const pending = new Map<string, Promise<DnsResolution>>();
 
 /** Returns the sorted addresses of `name`, or an empty list and the reason. Never rejects. */
 export async function resolveName(name: string, timeoutMs: number): Promise<DnsResolution> {
-  const response = pending.get(name) ?? query(name).finally(() => pending.delete(name));
-  pending.set(name, response);
+  const response = pending.getOrInsertComputed(name, () => query(name).finally(() => pending.delete(name)));
   let timer: NodeJS.Timeout | undefined;
   const timeout = new Promise<DnsResolution>((resolve) => {
     timer = setTimeout(resolve, timeoutMs, { addresses: [], error: 'the lookup timed out' });

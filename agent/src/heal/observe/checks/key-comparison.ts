@@ -62,8 +62,7 @@ export class KeyComparison {
   private running = false;
   private readonly fullSchedule = new FullComparisonSchedule();
   /** Receives the result of the next conclusive comparison, if one was requested. */
-  private onResult: ((result: 'equal' | 'different') => void) | undefined;
-  private requested: Promise<'equal' | 'different'> | undefined;
+  private requested: PromiseWithResolvers<'equal' | 'different'> | undefined;
 
   constructor(
     private readonly host: Pick<AgentHost, 'clock' | 'connectEtcd' | 'log'>,
@@ -75,11 +74,8 @@ export class KeyComparison {
 
   /** Compares the local member with a peer as soon as both are healthy. Concurrent requests share a result. */
   request(): Promise<'equal' | 'different'> {
-    if (this.requested === undefined || this.onResult === undefined)
-      this.requested = new Promise((resolve) => {
-        this.onResult = resolve;
-      });
-    return this.requested;
+    this.requested ??= Promise.withResolvers();
+    return this.requested.promise;
   }
 
   /** Returns the latest result, and starts a background comparison if one is due. */
@@ -103,7 +99,7 @@ export class KeyComparison {
     const reasons = { copy: this.records.copy?.file, isDisputed: dispute !== undefined };
     const isFullDue = this.fullSchedule.isDue(observed, reasons, this.nowMs);
     if (this.running || this.nowMs < this.notBeforeMs) return known;
-    const isRoutine = alarms.length === 0 && !isFullDue && this.onResult === undefined;
+    const isRoutine = alarms.length === 0 && !isFullDue && this.requested === undefined;
     const signal = isRoutine ? this.routine.signal() : undefined;
     if (signal?.aborted) return known;
     const healthy = voters.filter((id) => cluster.healthy.includes(id));
@@ -117,7 +113,7 @@ export class KeyComparison {
     } else if (isFullDue) {
       void this.begin(() => this.compareAll(round, this.records.copy));
     } else if (dispute === undefined) {
-      const sinceMs = this.onResult === undefined ? this.nowMs - this.finishedMs : Number.POSITIVE_INFINITY;
+      const sinceMs = this.requested === undefined ? this.nowMs - this.finishedMs : Number.POSITIVE_INFINITY;
       const pair = hashComparisonPair(observed, statuses, sinceMs);
       if (pair !== undefined) void this.begin(() => this.comparePair(round, pair));
     }
@@ -176,7 +172,7 @@ export class KeyComparison {
 
   /** Runs a comparison. If `compare` returns undefined, the comparison was inconclusive and is retried later. */
   private async begin(compare: () => Promise<HashFacts | undefined>): Promise<void> {
-    const { about, onResult } = this;
+    const { about, requested } = this;
     this.running = true;
     const facts = await compare().catch((error: unknown) => {
       this.host.log.warn({ err: error }, 'cannot compare data between members');
@@ -188,9 +184,9 @@ export class KeyComparison {
     // A dispute is kept in `records` instead, because it outlasts restarts and inconclusive comparisons.
     if (about === this.about)
       this.facts = facts === undefined || facts.kind === 'disputed' ? nothingKnown : facts;
-    if (facts === undefined || onResult === undefined) return;
-    this.onResult = undefined;
-    onResult(facts.kind === 'equal' || facts.kind === 'notAsked' ? 'equal' : 'different');
+    if (facts === undefined || requested === undefined) return;
+    this.requested = undefined;
+    requested.resolve(facts.kind === 'equal' || facts.kind === 'notAsked' ? 'equal' : 'different');
   }
 
   /**

@@ -92,13 +92,12 @@ export class ObservationHistory {
   }
 
   private note(node: string, part: 'agent' | 'etcd', state: AgentState | EtcdState, nowMs: number): void {
-    const history: NodeHistory = this.nodes.get(node) ?? {
+    const history = this.nodes.getOrInsert(node, {
       agent: 'unknown',
       agentSinceMs: nowMs,
       etcd: 'unknown',
       etcdSinceMs: nowMs,
-    };
-    this.nodes.set(node, history);
+    });
     if (history[part] === state) return;
     Object.assign(history, { [part]: state, [`${part}SinceMs`]: nowMs });
   }

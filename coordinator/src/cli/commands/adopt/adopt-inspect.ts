@@ -161,9 +161,7 @@ function inspectionText(facts: InspectionFacts, { members, findings }: AdoptionI
     ...facts.hosts.flatMap(({ node, hostname, etcds }) =>
       etcds.map((etcd) => etcdText(`${node} (${hostname})`, etcd)),
     ),
-    ...[...new Set(findings.map(({ id }) => id))].map((id) =>
-      findingText(findings.filter((each) => each.id === id)),
-    ),
+    ...[...Map.groupBy(findings, ({ id }) => id).values()].map(findingText),
   ];
   return sections.filter((section) => section !== '').join('\n\n');
 }

@@ -116,10 +116,9 @@ class Scan {
   private add({ key, value }: StoredKey): Usage {
     if (this.usage.size >= trackedMax) this.usage = new Map(this.largest(trackedMax / 2));
     const name = Buffer.from(keyPrefixOf(key)).toString('latin1');
-    const usage = this.usage.get(name) ?? { keys: 0, bytes: 0, estimated: false };
+    const usage = this.usage.getOrInsert(name, { keys: 0, bytes: 0, estimated: false });
     usage.keys += 1;
     usage.bytes += key.length + value.length;
-    this.usage.set(name, usage);
     return usage;
   }
 

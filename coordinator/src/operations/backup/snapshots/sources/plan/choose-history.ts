@@ -81,8 +81,7 @@ function historiesOf(
   const sorted = backups
     .map((each) => ({ ...each, atMs: Math.min(each.atMs, each.uploadedMs) }))
     .sort((a, b) => b.atMs - a.atMs || b.revision - a.revision);
-  return [...new Set(sorted.map((each) => each.incarnationId))].map((incarnationId) => {
-    const own = sorted.filter((each) => each.incarnationId === incarnationId);
+  return [...Map.groupBy(sorted, (each) => each.incarnationId)].map(([incarnationId, own]) => {
     const isDiscarded = previous.some(({ bootstrapId }) => bootstrapId === incarnationId);
     return {
       incarnationId,
