@@ -10,7 +10,6 @@ import type { NodeLink } from '../link/dial-node.js';
 import type { LocalFile } from '../link/send-file.js';
 import { openLocalFile, sendFile } from '../link/send-file.js';
 import { withBusyRetry } from '../link/wait-while-busy.js';
-import { listAvailableSnapshots } from './available-snapshots.js';
 import { callWithProgress } from './data-call.js';
 import { runOnAgent } from './query-agents.js';
 
@@ -44,7 +43,7 @@ export async function distributeSnapshot(
 }
 
 export async function linksWithSnapshot(sha256: string, links: readonly NodeLink[]): Promise<NodeLink[]> {
-  const lists = await runOnAllAgents(links, listAvailableSnapshots);
+  const lists = await runOnAllAgents(links, (link) => link.call('snapshot.available', {}));
   return links.filter((_, at) => lists[at]?.snapshots.some((each) => each.sha256 === sha256));
 }
 

@@ -5,7 +5,6 @@
 
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../../base/context.js';
-import { listAvailableSnapshots } from '../../../cluster/agents/available-snapshots.js';
 import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js';
 import { oldestVersion } from '../../../cluster/agents/plan/versions.js';
 import { queryAgents } from '../../../cluster/agents/query-agents.js';
@@ -138,7 +137,7 @@ async function observe(scope: ResourceScope, stateDir: string, topology: Topolog
   const [disks, restore, stores] = await Promise.all([
     observeForRecovery(cluster, record, desired, connections),
     observeForRestore(cluster, record, connections, etcd),
-    queryAgents(connections, listAvailableSnapshots),
+    queryAgents(connections, (link) => link.call('snapshot.available', {})),
   ]);
   return {
     cluster,

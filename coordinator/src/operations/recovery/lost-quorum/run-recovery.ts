@@ -2,7 +2,6 @@
 
 import { restoreReserveBytes } from '@etcd-agent/protocol';
 import { Failure } from '../../../base/failure.js';
-import { listAvailableSnapshots } from '../../../cluster/agents/available-snapshots.js';
 import { runOnAllAgents } from '../../../cluster/link/connect.js';
 import { resumeRecoverCommand } from '../../../cluster/record/unfinished-restore.js';
 import type { SurvivorSnapshot } from '../../../store/state/recovery-files.js';
@@ -118,9 +117,8 @@ async function saveEverySurvivor(
     const { node } = survivor;
     if (saved.some((each) => each.node === node)) continue;
     try {
-      const [store] = await runOnAllAgents(
-        linksForNodes(context.connections, [node]),
-        listAvailableSnapshots,
+      const [store] = await runOnAllAgents(linksForNodes(context.connections, [node]), (link) =>
+        link.call('snapshot.available', {}),
       );
       // The restored data needs as much space again.
       if ((store?.freeBytes ?? 0) < 2 * (chosen.original.bytes + restoreReserveBytes))

@@ -5,10 +5,7 @@ import { clusterFromSnapshotName, Fault, LinkError } from '@etcd-agent/protocol'
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../../base/failure.js';
-import {
-  listAvailableSnapshots,
-  type UnreadBackups,
-} from '../../../../cluster/agents/available-snapshots.js';
+import type { UnreadBackups } from '../../../../cluster/agents/available-snapshots.js';
 import {
   exitCodeForResponses,
   type FailedAgent,
@@ -68,7 +65,7 @@ export async function withAgentSnapshots<T>(
     for (const link of connections.links) {
       const node = link.nodeAddress.name;
       if (!unreachable.some(({ nodeAddress }) => nodeAddress.name === node)) continue;
-      const available = await listAvailableSnapshots(link).catch(ignoreErrors(Fault, LinkError));
+      const available = await link.call('snapshot.available', {}).catch(ignoreErrors(Fault, LinkError));
       if (!available?.unreadable) continue;
       unread.push({ node, reason: available.unreadable });
       // A refused recovery may have named one of its working files.
