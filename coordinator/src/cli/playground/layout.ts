@@ -14,6 +14,7 @@ import {
 import * as z from 'zod';
 import { shellQuote } from '../../base/advice/shell-quote.js';
 import { Failure } from '../../base/failure.js';
+import { parseJson } from '../../store/state/state-dir.js';
 
 const processSchema = z.strictObject({ pid: z.int(), startTicks: z.int(), bootId: z.string() });
 const markerSchema = z.strictObject({
@@ -124,12 +125,4 @@ export async function isPlaygroundStoppedSince(
   // If the marker file is unreadable, assume that the playground was removed.
   const mark = await readPlaygroundMarker(at).catch(() => undefined);
   return mark?.createdAt !== createdAt || mark.nodes.every(({ agent }) => agent === undefined);
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -6,6 +6,7 @@ import { createCipheriv, createDecipheriv, randomBytes, scrypt } from 'node:cryp
 import * as z from 'zod';
 import { Failure } from '../../base/failure.js';
 import { apiVersion } from '../../base/view.js';
+import { parseJson } from './state-dir.js';
 
 /** The scrypt cost parameters, chosen so that each passphrase guess takes 128 MiB of memory and about half a second. */
 const work = { N: 2 ** 17, r: 8, p: 1 } as const;
@@ -154,13 +155,4 @@ function deriveKey(passphrase: string, salt: Buffer): Promise<Buffer> {
 
 function additional(cluster: string, exportedAt: string): Buffer {
   return Buffer.from(`etcd-agent sealed state\n${cluster}\n${exportedAt}`, 'utf8');
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error;
-    return undefined;
-  }
 }

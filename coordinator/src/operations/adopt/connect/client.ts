@@ -3,6 +3,7 @@ import { get as getHttp } from 'node:http';
 import { get as getHttps } from 'node:https';
 import { connectForeignEtcd, type ForeignEtcdClient } from '@etcd-agent/etcd';
 import { grpcStream, openGrpcClient } from '@etcd-agent/platform';
+import { httpGet } from '../../../cluster/members/http-get-text.js';
 import type { ForeignConnection } from './connection.js';
 
 type Credentials = Omit<ForeignConnection, 'endpoints'>;
@@ -28,24 +29,8 @@ export function httpGetForeignEndpoint(
   { tls }: Credentials,
   deadlineMs = 10_000,
 ): Promise<{ readonly status: number; readonly body: string }> {
-  return new Promise((resolve, reject) => {
-    const chunks: Buffer[] = [];
-    let bytes = 0;
-    const options = { ...tls, agent: false, signal: AbortSignal.timeout(deadlineMs) } as const;
-    const request = (url.startsWith('https:') ? getHttps : getHttp)(url, options, (response) => {
-      response.on('data', (chunk: Buffer) => {
-        bytes += chunk.length;
-        if (bytes > responseBytesMax)
-          request.destroy(new Error(`the response exceeds ${responseBytesMax} bytes`));
-        else chunks.push(chunk);
-      });
-      response.on('end', () =>
-        resolve({ status: response.statusCode ?? 0, body: Buffer.concat(chunks).toString() }),
-      );
-      response.on('error', reject);
-    });
-    request.on('error', reject);
-  });
+  const get = url.startsWith('https:') ? getHttps : getHttp;
+  return httpGet(get, url, tls, { msMax: deadlineMs, bytesMax: responseBytesMax });
 }
 
 export type V2Store =
