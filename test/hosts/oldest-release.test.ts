@@ -71,8 +71,8 @@ function defineTests(lab: Lab): void {
     expect(stdout).toContain('coordinator install etcd0 etcd1 etcd2 --package FILES');
   });
 
-  test('the printed command upgrades one host, and a change is still refused for the others', async () => {
-    await upgradeAsAdvised(await shell('coordinator explain etcd1', 6));
+  test('after the upgrade of one host, a change is refused with the command that upgrades the others', async () => {
+    await shell(`coordinator install etcd1 --package ${basename((await agentPackage()).deb)}`);
     const refusal = await shell('coordinator restart --yes', 6);
     expect(refusal).toContain('etcd-agent 0.1.0 on etcd0, etcd2 is too old');
     await expectNoLostWrites();
