@@ -17,7 +17,7 @@ interface HostListing {
   readonly warnings: readonly string[];
 }
 
-/** Prefers a healthy host,  then the most complete archive. */
+/** Prefers a healthy host, then the most complete archive. */
 export async function rankHosts(
   links: readonly NodeLink[],
   archives: readonly ArchiveRange[],
