@@ -50,6 +50,8 @@ const agent = {
     // Discard code that is no longer used, such as that of a bootstrap. V8 never discards Sparkplug's code.
     '--no-sparkplug',
     '--bytecode-old-age=2',
+    // These cells help only optimized code, and cost the interpreter an allocation per captured variable.
+    '--no-function-context-cells',
   ],
   // By default, glibc keeps a separate heap for each thread.
   environment: ['MALLOC_ARENA_MAX=1'],
