@@ -1,13 +1,10 @@
 /**
  * Data stored by earlier releases still opens: a stopped three-node playground, a state export and a snapshot for each format in
- * docs/dev/formats.md. The ports in a fixture are fixed, so it runs in its own network namespace.
+ * docs/dev/formats.md.
  */
-import { spawnSync } from 'node:child_process';
-import { existsSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { type EtcdVersion, etcdBinaries } from '../support/etcd-binaries.js';
 import { skewedClockEnv, skipWithoutFaketime } from '../support/faketime.js';
+import { runFixture, startAgentsOnly } from '../support/format-fixture.js';
 import { programPaths } from '../support/programs.js';
 import { rcloneBinary } from '../support/s3-server.js';
 import { needs } from '../tools/needs.js';
@@ -20,17 +17,6 @@ const serveBucket = `
 RCLONE_CONFIG=/dev/null setpriv --pdeathsig KILL "$RCLONE" serve s3 --addr 127.0.0.1:9000 --auth-key fixture,fixture-secret s3 > s3.log 2>&1 &
 timeout 60 sh -c 'until grep -qs "Starting s3 server" s3.log; do sleep 0.2; done'`;
 
-/** Unlike `playground up`, this does not wait until every member is healthy. */
-const startAgentsOnly = `
-agents=
-trap 'kill $agents || true; wait; coordinator playground down --dir playground' EXIT
-for config in playground/etcd?/agent.yaml; do
-  sed -i "s|^etcdBinary:.*|etcdBinary: $ETCD|" $config
-  setpriv --pdeathsig KILL "$NODE" "$AGENT" run --config $config >> agents.log 2>&1 &
-  agents="$agents $!"
-done`;
-
-const waitForAgents = `timeout 120 sh -c 'until [ $(grep -c listening agents.log) -ge 3 ]; do sleep 0.2; done'`;
 const waitUntilHealthy =
   'for attempt in $(seq 60); do coordinator health > /dev/null 2>&1 && break; sleep 1; done';
 
@@ -583,121 +569,7 @@ test.runIf(isRoot)('format 16 opens with its drain, past outage, safety snapshot
   expect(stdout).toContain('restored: value-1 value-2 value-3\n');
 });
 
-test.runIf(isRoot)('an unfinished destroy of format 16 completes', { tags: 'extended' }, () => {
-  const stdout = runFixture(
-    '16-destroy',
-    '3.5.30',
-    `
-    ${waitForAgents}
-    coordinator destroy --yes --confirm playground
-    ls -d playground/etcd?/agent/destroyed-*/identity.json playground/etcd?/data.quarantine-destroyed-*/member
-    ls "$COORDINATOR_STATE"/destroyed-*/bootstrap.json recovery.txt.destroyed-*
-    echo "unfinished: $(find playground -name unenrolling -o -path '*/coordinator/destruction.json')."
-  `,
-    { AGENT: programPaths.agent },
-    startAgentsOnly,
-  );
-  expect(stdout).toContain('Cluster playground was destroyed');
-  expect(stdout.match(/^playground\/etcd\d\/.*destroyed-/gm)).toHaveLength(6);
-  expect(stdout).toContain('unfinished: .\n');
-});
-
-const restoreActions = {
-  resumed: { command: 'restore --resume', keys: 'value-1 value-2 value-3' },
-  undone: {
-    command: 'restore undo --yes --confirm playground',
-    keys: 'value-1 value-2 value-3 after-snapshot',
-  },
-};
-
-for (const [fixture, ...actions] of [
-  ['12-restore-begun', 'resumed'],
-  ['12-restore-halfway', 'resumed'],
-  ['12-restore-halfway', 'undone'],
-  ['13-restore-begun', 'resumed', 'undone'],
-  ['13-restore-halfway', 'undone'],
-  ['16-restore-begun', 'resumed'],
-] as const)
-  test.runIf(isRoot)(
-    `the unfinished restore of format ${fixture} is ${actions.join(' and ')} without its snapshot file`,
-    { tags: 'extended' },
-    () => {
-      const steps = actions.map(
-        (action) => `coordinator ${restoreActions[action].command}; echo "${action}: $(keys)"`,
-      );
-      const stdout = runFixture(
-        fixture,
-        '3.5.30',
-        `
-    keys() (eval "$(coordinator env)"; "$ETCDCTL" get key/ --prefix --print-value-only | xargs)
-    ${waitForAgents}
-    coordinator restore snapshot.db --dry-run || echo "refused: $?"
-    rm snapshot.db
-    ${steps.join('\n')}
-    coordinator health
-    coordinator snapshot save snapshot.db --verify
-    coordinator snapshot list
-    echo "mode: $(stat -c %a .)"
-  `,
-        { AGENT: programPaths.agent },
-        // Format 12 set the mode of snapshots.dir to 0700, and the operator has restored it.
-        `chmod 755 .; if [ -d share ]; then mount --bind share share; fi${startAgentsOnly}`,
-      );
-      expect(stdout).toMatch(/a restore has not finished.*^refused: 6$/ms);
-      for (const action of actions) expect(stdout).toContain(`${action}: ${restoreActions[action].keys}\n`);
-      expect(stdout).not.toContain('uncertain');
-      expect(stdout).toContain('mode: 755\n');
-    },
-  );
-
 /** For fixtures 2 and 4. etcd uses the real clock, and its certificates last until 2116. */
 function dayAfterFixture() {
   return skewedClockEnv(`${Math.round((Date.parse('2020-01-02T00:00:00Z') - Date.now()) / 1_000)}s`);
-}
-
-/** Unpacks and starts the fixture, runs `commands` in its directory, and returns all output. Every command must succeed. */
-function runFixture(
-  name: number | `${number}-${string}`,
-  version: EtcdVersion,
-  commands: string,
-  env: Readonly<Record<string, string>> = {},
-  start = 'coordinator playground up --dir playground --etcd "$ETCD" --detach',
-): string {
-  const dir = `/tmp/etcd-agent-format-${name}`;
-  const archive = join(import.meta.dirname, 'testdata', `format-${name}.tar.gz`);
-  const script = `
-exec 2>&1
-ip link set lo up
-coordinator() { timeout 300 "$NODE" "$COORDINATOR" "$@"; }
-tar -C /tmp -xmzf "$ARCHIVE"
-cd ${dir}
-if [ -d wal ]; then mount --bind wal wal; fi
-trap 'coordinator playground down --dir playground' EXIT
-trap 'exit 1' TERM
-${start}
-export COORDINATOR_STATE=${dir}/playground/coordinator
-${commands}`;
-  expect(existsSync(dir), `${dir} is free`).toBe(false);
-  const { etcd, etcdctl } = etcdBinaries(version);
-  try {
-    const { status, stdout } = spawnSync('unshare', ['--net', '--mount', 'sh', '-ec', script], {
-      encoding: 'utf8',
-      timeout: 560_000,
-      env: {
-        PATH: process.env.PATH,
-        HOME: dir,
-        NODE: process.execPath,
-        COORDINATOR: programPaths.coordinator,
-        ARCHIVE: archive,
-        ETCD: etcd,
-        ETCDCTL: etcdctl,
-        ETCDCTL_API: '3',
-        ...env,
-      },
-    });
-    expect(status, stdout).toBe(0);
-    return stdout;
-  } finally {
-    rmSync(dir, { recursive: true, force: true });
-  }
 }
