@@ -17,6 +17,8 @@ test.runIf(isRoot)('an unfinished destroy of format 16 completes', () => {
     coordinator destroy --yes --confirm playground
     ls -d playground/etcd?/agent/destroyed-*/identity.json playground/etcd?/data.quarantine-destroyed-*/member
     ls "$COORDINATOR_STATE"/destroyed-*/bootstrap.json recovery.txt.destroyed-*
+    # An agent moves its last files after it has responded.
+    timeout 60 sh -c 'while find playground -name unenrolling | grep -q .; do sleep 0.2; done' || true
     echo "unfinished: $(find playground -name unenrolling -o -path '*/coordinator/destruction.json')."
   `,
     { AGENT: programPaths.agent },
