@@ -107,6 +107,13 @@ test('a running member removed with member remove keeps its data and does not re
     await third!.terminateAgent();
     await third!.startAgent();
     await waitForRemovalEvent(third!, oldId, mark);
+    // The agent stops using its revoked certificate, which `status` would report as an unknown client.
+    const rejections = () => first!.read('agent', 'etcd.log')!.match(/revoked/g)?.length;
+    await waitFor('the rejections to end', async () => {
+      const before = rejections();
+      await sleep(quietMs);
+      return rejections() === before;
+    });
     expect(third!.etcdPids()).toEqual([]);
     expect(walsIn(third!.dataDir)).not.toEqual([]);
   });

@@ -54,8 +54,10 @@ export function diagnoseHost(host: HostState): { verdict: Verdict; diagnosis: Pr
   return { verdict: verdictOf(host, diagnosis), diagnosis };
 }
 
-function isRemoved({ spec }: HostState): boolean {
-  return spec?.unwanted.includes(spec.node) === true;
+/** A node that missed its removal has an older spec, and its agent learns of the removal from the others. */
+export function isRemoved({ spec, activity }: Pick<StatusFacts, 'spec' | 'activity'>): boolean {
+  if (spec?.unwanted.includes(spec.node)) return true;
+  return activity?.waiting.some(({ rule, cause }) => rule === 'rejoinRemoved' && cause === 'wanted') ?? false;
 }
 
 function verdictOf(host: HostState, diagnosis: readonly Problem[]): Verdict {

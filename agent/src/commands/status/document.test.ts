@@ -150,6 +150,11 @@ test("a membership command uses this host's etcdctl if there is one, because the
   );
 });
 
+test('a node that missed its removal reports it as intentional, and no lost quorum', () => {
+  const facts = { ...reporting({ rule: 'rejoinRemoved', cause: 'wanted' }), probes: [] };
+  expect(idsOf({ ...facts, service: { kind: 'inactive' } })).toEqual(['nodeRetired']);
+});
+
 test('the cause leads, with the words and the action of the shared catalog', () => {
   const facts = {
     ...reporting({ rule: 'startEtcd', cause: 'masked' }),

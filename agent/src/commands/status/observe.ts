@@ -34,6 +34,7 @@ import { hasLocalAddress } from '../../member/addresses.js';
 import { etcdBinaryPath } from '../../member/binary/etcd-binary.js';
 import { activityFile } from '../../reconciler/watchdog/activity-report.js';
 import { observeService } from '../observe-service.js';
+import { isRemoved } from './diagnose-host.js';
 import type { EtcdctlFacts, StatusFacts } from './facts.js';
 import { queryMembers } from './query-members.js';
 import type { StoredState } from './read-state.js';
@@ -51,18 +52,20 @@ export async function observeStatus(
   const files = linuxFiles;
   const paths = agentPaths(config);
   const host: Host = { config, files, paths, services: { kind: serviceManagerOf(config) } };
-  // A retired node's certificates are revoked, so it neither queries etcd nor needs a renewal.
-  const credentials = retirement ? undefined : await clientCredentials(host).catch(() => undefined);
-  const [service, probes, certificates, activity, startBlocked, isUnverified, etcdctl] = await Promise.all([
+  const reported = await activityFile(host).read();
+  const agentPid = state.agentPid ?? (await confirmAgentPid(host, reported?.pid));
+  const activity = reported?.pid === agentPid ? reported : undefined;
+  // A retired or removed node's certificates are revoked, so it cannot query etcd.
+  const isRevoked = retirement !== undefined || isRemoved({ spec, activity });
+  const credentials = isRevoked ? undefined : await clientCredentials(host).catch(() => undefined);
+  const [service, probes, certificates, startBlocked, isUnverified, etcdctl] = await Promise.all([
     observeService(config),
     credentials && queryMembers(host, spec, credentials),
     certificateViews({ files, paths, store: { identity: async () => identity } }).catch(() => []),
-    activityFile(host).read(),
     files.readText(join(paths.runDir, 'start-blocked')).catch(() => undefined),
     files.exists(bootFilePaths(paths.diskVerified).unverified).catch(() => false),
     credentials && observeEtcdctl(host, credentials, spec?.etcd.version, environment),
   ]);
-  const agentPid = state.agentPid ?? (await confirmAgentPid(host, activity?.pid));
   const drain = await currentStoredDrain(host, Date.now());
   const unusableDisk = await findUnusableDisk(config);
   const addresses = localAddresses().map(({ address }) => address);
@@ -85,7 +88,7 @@ export async function observeStatus(
     service,
     probes: probes ?? [],
     certificates: retirement ? [] : certificates,
-    activity: activity?.pid === agentPid ? activity : undefined,
+    activity,
     startBlocked,
     isUnverified,
     drain,

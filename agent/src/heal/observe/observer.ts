@@ -91,6 +91,8 @@ export class Observer {
   private readonly hostReadCache: HostReadCache;
   private readonly dns: DnsWatch;
   private wasRemoved = false;
+  /** The generation of the spec, if the last observation confirmed that `member remove` has removed the member. */
+  private removedGeneration: number | undefined;
   private readonly rows: MemberRecordCheck;
   private readonly votes: VoteRecords;
   private readonly keys: KeyComparison;
@@ -177,8 +179,15 @@ export class Observer {
     const startedMs = this.nowMs;
     const running = this.maintenance.runningStep();
     const lookupsFor = this.dns.startLookups(spec, mode.light);
+    // The members would log every attempt with a revoked certificate, and `status` would report an unknown client.
+    const isRevoked = this.removedGeneration === spec.generation && stored.pid === undefined;
     const [observation] = await Promise.all([
-      this.cluster.poll(spec, identity, stored, mode.light),
+      this.cluster.poll(
+        spec,
+        identity,
+        isRevoked ? { ...stored, credentials: undefined } : stored,
+        mode.light,
+      ),
       // After a boot, the disk is checked during the first queries, so that one observation can decide the start.
       isStartDue && this.quorum === undefined && this.data.readAhead(spec),
     ]);
@@ -234,6 +243,7 @@ export class Observer {
     ];
     // If etcd did not respond, measure the outage from the time the request was sent.
     const durations = this.observationHistory.durations(named, nowMs, { silent: startedMs });
+    this.removedGeneration = this.wasRemoved && named.includes('removed') ? spec.generation : undefined;
     return { observation, observed: await this.withTransferFacts({ ...state, durations }, poll) };
   }
 
