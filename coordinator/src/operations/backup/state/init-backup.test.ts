@@ -42,6 +42,12 @@ it('replaces the key only with --rotate and a new file', async () => {
   await expect(init()).rejects.toThrow('already has a recovery file');
 });
 
+it('names the encoding of an unreadable recovery file instead of advising a rotation', async () => {
+  await init();
+  writeFileSync(bucket.recoveryFile, readFileSync(bucket.recoveryFile, 'utf8'), 'utf16le');
+  await expect(init()).rejects.toThrow('not UTF-8');
+});
+
 it('adds a later bucket to the recovery file, and keeps its key and its other lines', async () => {
   const { state } = fake.cluster;
   const topology = (await state.text('cluster.yaml'))!;

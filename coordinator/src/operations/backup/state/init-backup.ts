@@ -1,9 +1,9 @@
 /** Creates or rotates the backup key. The state refers to a key only after its recovery file is safely on disk. */
 
 import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { stateBackupPrefix } from '@etcd-agent/offsite/formats';
-import { ignoreErrors } from '@etcd-agent/platform';
 import type { S3Settings } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -116,7 +116,8 @@ async function reuseKey(
   key: BackupKey,
 ): Promise<KeyOutcome> {
   const { recipient } = key;
-  const given = await readRecoveryFile(recoveryFile).catch(ignoreErrors(Failure));
+  // A file that cannot be read may still be the right one, so its error must not advise a rotation.
+  const given = existsSync(recoveryFile) ? await readRecoveryFile(recoveryFile) : undefined;
   if (given?.recipient !== recipient)
     throw new Failure({
       exit: 'refused',
