@@ -11,7 +11,7 @@ await runScript(async () => {
   const { coreEtcd } = await prepare({ forTests: true, etcds: [] });
   if (chosen.length === 0)
     console.log(
-      `Running Biome, the unit tests and a real cluster of etcd ${coreEtcd.version}: about 2 minutes on two cores.`,
+      `Running Biome, the unit tests and a real cluster of etcd ${coreEtcd.version}: about 3 minutes on two cores.`,
     );
   const env = { ...process.env, ETCD_BIN: coreEtcd.etcd, ETCD_AGENT_TEST_BINARIES: JSON.stringify(coreEtcd) };
   if (chosen.length > 0)

@@ -1,5 +1,5 @@
 /** Real programs of earlier releases, with the current coordinator and alongside current agents. */
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
@@ -107,6 +107,15 @@ describe.runIf(needs(`release ${previousRelease}`))(
       }
     });
 
+    test('an export that 0.6.0 encrypted with an undecoded passphrase file opens with that file', async () => {
+      const passphrase = join(cluster.dir, 'passphrase');
+      const file = join(cluster.dir, 'undecoded.state');
+      writeFileSync(passphrase, '\ufeffa long enough passphrase\r\n', 'utf16le');
+      expectExit(await releasedCoordinator('state', 'export', file, '--passphrase-file', passphrase), 0);
+      const args = ['--state', join(cluster.dir, 'imported'), 'state', 'import', file];
+      expectExit(await runProgram(programPaths.coordinator, [...args, '--passphrase-file', passphrase]), 0);
+    });
+
     test('the coordinator of 0.6.0 reads the state directory, and queries and changes the current agent', async () => {
       await waitFor(
         'a healthy cluster',
@@ -176,6 +185,12 @@ describe.runIf(needs(`release ${oldestRelease}`))('a cluster in which two of thr
     await cluster.must(['snapshot', 'save', join(cluster.dir, 'old.db')]);
     const bundle = await cluster.coordinator(['support-bundle', join(cluster.dir, 'bundle.tar.gz')]);
     expectExit(bundle, 0, 'etcd0 is not included');
+  });
+
+  test('state refresh advises their upgrade instead of a replacement', async () => {
+    const refresh = await cluster.coordinator(['state', 'refresh']);
+    expectExit(refresh, 5, 'install etcd0 etcd1 --package');
+    expect(refresh.stderr).not.toMatch(/replace|rebuild/);
   });
 
   test('a renewal and a revocation reach the current agent, and name the upgrade for the others', async () => {

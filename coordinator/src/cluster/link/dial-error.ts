@@ -39,10 +39,14 @@ export class AgentTooOldFailure extends Failure {
     super({
       exit: 'refused',
       what: `etcd-agent ${version} on ${nodes.join(', ')} is too old: this coordinator needs ${previousRelease} or later`,
-      // `apply --converge` cannot upgrade it, because it needs the agents to plan.
-      next: `${coordinator()} install ${nodes.join(' ')} --package FILES   # etcd keeps running`,
+      next: upgradeOldAgentsCommand(nodes),
     });
   }
+}
+
+/** `apply --converge` cannot upgrade such agents, because it needs them to plan. */
+export function upgradeOldAgentsCommand(nodes: readonly string[]): string {
+  return `${coordinator()} install ${nodes.join(' ')} --package FILES   # etcd keeps running`;
 }
 
 /** Converts an error to a Failure that includes the node's name and address, the likely cause and the next step. */

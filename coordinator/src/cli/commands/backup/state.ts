@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { ignoreErrors } from '@etcd-agent/platform';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
@@ -13,6 +14,7 @@ import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
+import { AgentTooOldFailure, upgradeOldAgentsCommand } from '../../../cluster/link/dial-error.js';
 import { OutdatedCaFailure } from '../../../cluster/link/missed-rotation.js';
 import { absentKeyWarnings } from '../../../cluster/state-check/check-state.js';
 import { decryptCopy } from '../../../cluster/state-copies/read-copy.js';
@@ -34,7 +36,7 @@ import { StateDir } from '../../../store/state/state-dir.js';
 import { stateFilePaths } from '../../../store/state/state-files.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { withStateDamage } from '../damaged-state.js';
-import { readPassphrase } from '../passphrase.js';
+import { readOldFormatPassphrase, readPassphrase } from '../passphrase.js';
 import { backUpChangedState } from './after-change.js';
 
 const agentCopyHint = "an agent's copy has no passphrase; it needs --recovery-file FILE";
@@ -83,11 +85,21 @@ async function readSource(context: CommandContext, flags: CliOptions<'state impo
   const { file } = flags;
   if (file.startsWith('s3:') && flags.passphraseFile === undefined)
     return (await (await import('./backup-verify.js')).fetchStateBackup(context, file, flags)).backup;
-  return readStateExport(context, file, (text) => passphraseOf(context, flags, text)).catch(
-    (error: unknown) => {
-      throw withKeyAdvice(error, flags);
-    },
-  );
+  try {
+    return await readStateExport(context, file, (text) => passphraseOf(context, flags, text));
+  } catch (error) {
+    const source = await readOldFormatExport(context, flags).catch(ignoreErrors(Failure));
+    if (source === undefined) throw withKeyAdvice(error, flags);
+    return source;
+  }
+}
+
+async function readOldFormatExport(
+  context: CommandContext,
+  { file, passphraseFile }: CliOptions<'state import'>,
+): Promise<ImportSource | undefined> {
+  const passphrase = passphraseFile && (await readOldFormatPassphrase(passphraseFile));
+  return passphrase ? readStateExport(context, file, async () => passphrase) : undefined;
 }
 
 /** An agent's copy, or a state backup that was downloaded by other means, is opened with the passphrase in the recovery file. */
@@ -217,6 +229,12 @@ function nextSteps(
 ): OutputNote[] {
   if (silent.length === 0)
     return [nextStep(dryRun && newer ? rerunCommandWithoutDryRun() : `${coordinator()} status`)];
+  const tooOld = silent.filter(({ failure }) => failure instanceof AgentTooOldFailure);
+  if (tooOld.length > 0)
+    return [
+      nextStep(upgradeOldAgentsCommand(tooOld.map(({ nodeAddress }) => nodeAddress.name))),
+      `then: ${coordinator()} state refresh`,
+    ];
   const rebuild = `or: ${coordinator()} rebuild   # only if every host is permanently lost; see docs/guides/lost-cluster.md`;
   if (silent.some(({ failure }) => failure instanceof OutdatedCaFailure)) {
     const { cause, next } = refusalAdvice.stateCaOutdated();

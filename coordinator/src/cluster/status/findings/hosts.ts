@@ -12,7 +12,7 @@ import {
 } from '@etcd-agent/protocol';
 import { checkLinkAdvice, checkMtuAdvice } from '../../../base/advice/advice.js';
 import { suggestedApplyCommand, suggestedReplaceCommand } from '../../../base/advice/apply-commands.js';
-import { AgentTooOldFailure, reenrolAdvice } from '../../link/dial-error.js';
+import { reenrolAdvice, upgradeOldAgentsCommand } from '../../link/dial-error.js';
 import { type ClusterSummary, namesOf } from '../cluster-summary.js';
 import { hasHostFault, type NodeState } from '../node-states.js';
 import { advisedActions } from './actions.js';
@@ -47,7 +47,7 @@ const descriptions = {
     const versions = [...new Set(nodes.map(({ failure }) => failure?.version))].join(' or ');
     return {
       cause: `etcd-agent ${versions} is too old for this coordinator`,
-      actions: advisedActions(new AgentTooOldFailure(namesOf(nodes), versions).parts.next!),
+      actions: advisedActions(upgradeOldAgentsCommand(namesOf(nodes))),
     };
   },
   agentUnresponsive: describeUnresponsiveAgent,
