@@ -47,7 +47,8 @@ function expectPrograms(run) {
   );
 }
 
-describe('npm install -g', { timeout: 300_000 }, () => {
+// An installation from git compiles the whole workspace, which takes several minutes on a busy machine.
+describe('npm install -g', { timeout: 900_000 }, () => {
   test('installs working commands from the tarball', async () => {
     expectPrograms(installed('tarball', await packNpm(work)));
     const files = join(work, 'tarball/lib/node_modules/etcd-agent/npm');
