@@ -45,6 +45,7 @@ export const extendedTag = 'extended';
 export const gateSeconds: Readonly<Record<string, number>> = {
   // Access
   'test/integration/authentication.test.ts': 20,
+  'test/integration/isolation.test.ts': 15,
   'test/integration/revocation.test.ts': 90,
   'test/integration/rotate-ca.test.ts': 60,
   'test/integration/trust-enrolment.test.ts': 35,
@@ -227,6 +228,8 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/integration/input-hosts.test.ts': 70,
   'test/integration/input-interrupt.test.ts': 50,
   'test/integration/inspect.test.ts': 60,
+  'test/integration/isolation-switch.test.ts': 180,
+  'test/integration/isolation.test.ts': 80,
   'test/integration/patroni-keys.test.ts': 30,
   'test/integration/suspended-status.test.ts': 70,
   'test/integration/install-packages.test.ts': 10,

@@ -5,7 +5,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { cancelDowngrade, connectEtcd } from '@etcd-agent/etcd';
+import { cancelDowngrade, connectEtcd, readApplications } from '@etcd-agent/etcd';
 import {
   cpuWaitMs,
   createLogger,
@@ -121,6 +121,7 @@ export function linuxSystemPorts(): Pick<
   | 'connectMaintenance'
   | 'readLatencyMetrics'
   | 'largestPrefixes'
+  | 'readApplications'
   | 'cancelDowngrade'
 > {
   const metrics = new MetricsConnection();
@@ -133,6 +134,7 @@ export function linuxSystemPorts(): Pick<
     connectMaintenance: connectEtcd,
     readLatencyMetrics: (connection) => metrics.readLatencyMetrics(connection),
     largestPrefixes: scanLargestPrefixes,
+    readApplications: (connection, oldest) => readApplications(connection, oldest, openGrpcClient),
     cancelDowngrade: (connection) => cancelDowngrade(connection, openGrpcClient),
   };
 }

@@ -93,8 +93,8 @@ test('a user that is added after a restore survives its undo, and --restore-user
   tags: 'extended',
 }, async () => {
   expectExit(await restore(path('enabled.db')), 0);
-  expectExit(await run('certs', 'client', 'app', '--out', path('app')), 0, 'next: etcdctl user add app');
   await etcdctl('user add app:secret', 'user grant-role app root');
+  expectExit(await run('certs', 'client', 'app', '--out', path('app')), 0, 'created by hand');
   expectExit(await restore(path('enabled.db'), '--restore-users'), 6, 'etcd has no user app', '--force');
   expectExit(await restore('undo'), 0);
   expect(await canWrite('app:secret')).toBe(true);

@@ -89,13 +89,13 @@ test('snapshot save reports v2 keys and restore needs --force, but only if there
   expectExit(await world.cluster.coordinator(['restore', world.file, '--dry-run']), 6, 'would delete them');
 });
 
-test("auth enable grants Patroni's own namespace, and status then names the user of a wrong password", async () => {
+test("auth enable suggests Patroni's own prefix, and status then names the user of a wrong password", async () => {
   const { cluster } = world;
   await cluster.must(['certs', 'client', 'pg', '--for', 'patroni', '--out', `${cluster.dir}/pg`]);
   expectExit(
     await cluster.coordinator(['auth', 'enable', '--yes']),
     6,
-    'grant-permission pg readwrite --prefix=true /x/y/ &&',
+    'certs client pg --prefix /x/y/db/\n',
   );
   await world.etcdctl('user', 'add', 'pg:right');
   await world.etcdctl('role', 'add', 'pg');

@@ -4,9 +4,11 @@
  */
 
 import type {
+  ApplicationFacts,
   DatabaseVerdict,
   EtcdAdmin,
   EtcdConnection,
+  EtcdVersion,
   LargestPrefixes,
   LatencyMetrics,
 } from '@etcd-agent/etcd';
@@ -208,6 +210,8 @@ export interface AgentHost {
   readonly readLatencyMetrics: (connection: EtcdConnection) => Promise<LatencyMetrics | undefined>;
   /** Measures the key prefixes that hold the most data. */
   readonly largestPrefixes: (connection: EtcdConnection) => Promise<LargestPrefixes>;
+  /** Reads the authentication setting, and finds the Patroni clusters. */
+  readonly readApplications: (connection: EtcdConnection, oldest: EtcdVersion) => Promise<ApplicationFacts>;
   /** Uses the given endpoint to cancel any etcd downgrade in progress. Returns true if a downgrade was canceled. */
   readonly cancelDowngrade: (connection: EtcdConnection) => Promise<boolean>;
 }

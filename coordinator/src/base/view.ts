@@ -17,6 +17,8 @@ export interface CommandView {
   /** Human-readable output with no trailing newline. If undefined, the table format prints nothing to stdout. */
   readonly table: string | undefined;
   readonly exit?: ExitCodeName;
+  /** True if the output has a password, so that a new file that receives it must be private. */
+  readonly isSecret?: boolean;
   /** Notes and suggested commands to print to stderr. They are not included in the JSON or YAML output. */
   readonly notes?: readonly OutputNote[];
 }

@@ -1,6 +1,6 @@
 /** The facts about Patroni clusters and their etcd, for testing the known conflicts. */
-import { parseEtcdVersion } from '@etcd-agent/etcd';
-import type { EtcdSetup, RunningPatroni } from '../cluster/patroni/plan/facts.js';
+import { parseEtcdVersion, type RunningPatroni } from '@etcd-agent/etcd';
+import type { EtcdSetup } from '../cluster/patroni/plan/facts.js';
 
 /** A cluster with Patroni's default timeouts and `failsafe_mode`, and with one member for each version. */
 export function patroniOf(

@@ -56,6 +56,10 @@ export async function runningCluster(): Promise<RunningCluster> {
   });
   const connectMember = ({ endpoint }: { endpoint: string }) => cluster.memberClient(endpoint);
   for (const name of Object.keys(etcdNetwork)) Object.assign(etcdNetwork, { [name]: connectMember });
+  etcdNetwork.readApplications = async () => ({
+    isAuthEnabled: false,
+    patroni: { clusters: [], problem: null },
+  });
   etcdNetwork.acceptsConnections = async () => true;
   etcdNetwork.handshakeError = async () => undefined;
   etcdNetwork.getText = async (url) => `etcd_server_quota_backend_bytes ${cluster.memberAt(url).quotaBytes}`;

@@ -188,7 +188,9 @@ export {
   singleKeyRange,
 } from './keys/key-range.js';
 export { decodeLatin1, decodeUtf8, formatKey } from './keys/key-text.js';
+export { LeasedKeyReader } from './keys/leased-key-reader.js';
 export * as kubernetes from './kubernetes/index.js';
+export { defaultRegistryRoots } from './kubernetes/key-layout.js';
 export { type HistogramTotals, type LatencyMetrics, parseLatencyMetrics } from './latency-metrics.js';
 export type { ProcessExit } from './logs/classify-exits.js';
 export { classifyExits } from './logs/classify-exits.js';
@@ -202,6 +204,19 @@ export {
   rejectedConnections,
 } from './logs/rejected-connections.js';
 export { type SlowRead, slowReads } from './logs/slow-reads.js';
+export {
+  findPatroniClusters,
+  type PatroniMember,
+  type PatroniSearch,
+  type RunningPatroni,
+} from './patroni/find-patroni.js';
+export { type ApplicationFacts, readApplications } from './patroni/read-applications.js';
+export {
+  fixedPatroniReleases,
+  predatesPatroniFixes,
+  recommendedPatroniReleases,
+  renewalRequiresLogin,
+} from './patroni/releases.js';
 export { encodeMessage, MalformedDataError, ProtobufMessage } from './protobuf.js';
 export { failureTolerance, hasQuorum, quorum } from './quorum.js';
 export { type QuorumProbe, type QuorumProgress, type QuorumState, trackQuorum } from './quorum-state.js';

@@ -76,7 +76,14 @@ function etcdNetwork(command: RunningCommand): CoordinatorCore['etcdNetwork'] {
     connectReader: (connection) => partial(connect(command, connection)),
     connectKeys: async () => partial({ read: async () => undefined, async *listLeases() {}, close }),
     connectAuthClient: async () =>
-      partial({ isOn: async () => false, users: async () => [], needsPasswords: () => false, close }),
+      partial({
+        isOn: async () => false,
+        users: async () => [],
+        roles: async () => [],
+        needsPasswords: () => false,
+        close,
+      }),
+    readApplications: async () => ({ isAuthEnabled: false, patroni: { clusters: [], problem: null } }),
     connectDowngrade: () => partial({ state: async () => ({ writtenAs: '', target: undefined }), close }),
     connectSnapshots: async (connection) =>
       partial({

@@ -459,6 +459,10 @@ export class SimHost {
         onStep: (kind) => onAction(node, { kind }),
       }),
       cancelDowngrade: async () => false,
+      readApplications: () =>
+        process.createPromise(({ resolve }) =>
+          resolve({ isAuthEnabled: false, patroni: { clusters: [], problem: null } }),
+        ),
       connectMaintenance: connect,
       readLatencyMetrics: async () => slowDisks?.vitals(node),
       largestPrefixes: () =>

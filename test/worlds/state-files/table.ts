@@ -18,6 +18,7 @@ export const coordinatorFiles = {
     'admin/etcd-client.pem',
     'admin/etcd-client-key.pem',
     'admin/etcd-login',
+    'admin/user-app.json',
     'ca/agent-ca.pem',
     'ca/agent-ca-key.pem',
     'ca/agent-ca-chain.pem',

@@ -14,8 +14,9 @@ import { independentMembers } from '../../member/data/independence.js';
 import type { WalTracker } from '../../member/data/wal-tracker.js';
 import { activeConditions } from '../plan/conditions.js';
 import type { NodeDnsLookup } from '../plan/guards/dns-rules.js';
-import { isDefragDue } from '../plan/maintenance/defrag-rules.js';
+import { isDefragDue, isRoutineInterruptionDue } from '../plan/maintenance/defrag-rules.js';
 import { isNearQuota } from '../plan/maintenance/quota-rules.js';
+import type { PatroniRisk } from '../plan/maintenance-facts.js';
 import type { ObservedState } from '../plan/observed-state.js';
 import type { HealStep } from '../plan/step.js';
 import { AccessReader } from './checks/access-reader.js';
@@ -53,6 +54,7 @@ import { certificateFacts, dataDirFacts } from './local/local-facts.js';
 import { ServiceHistory } from './local/service-history.js';
 import { UnresponsiveCause } from './local/unresponsive-cause.js';
 import { MaintenanceState } from './maintenance-state.js';
+import { PatroniWatch } from './patroni-watch.js';
 import { RepairProgress } from './repair-progress.js';
 import { memoryFacts, readStoredState, type StoredState } from './stored-state.js';
 import { TransferHistory } from './transfer-history.js';
@@ -90,6 +92,7 @@ export class Observer {
   credentials: Credentials | undefined;
   private readonly hostReadCache: HostReadCache;
   private readonly dns: DnsWatch;
+  private readonly patroni: PatroniWatch;
   private wasRemoved = false;
   /** The generation of the spec, if the last observation confirmed that `member remove` has removed the member. */
   private removedGeneration: number | undefined;
@@ -112,7 +115,7 @@ export class Observer {
     private readonly observationHistory: ObservationHistory,
     served: ServedReadTracker,
     private readonly followedLog: WalTracker,
-    /** Called when the local etcd starts responding again, becomes slow or recovers. */
+    /** Called when the local etcd starts responding again, becomes slow or recovers, and after a search for Patroni. */
     onResponse: () => void,
   ) {
     this.hostReadCache = new HostReadCache(host);
@@ -122,6 +125,7 @@ export class Observer {
     this.transfers = new TransferHistory(host);
     this.drain = new DrainRecord(host);
     this.dns = new DnsWatch(host);
+    this.patroni = new PatroniWatch(host, onResponse);
     this.votes = new VoteRecords(host);
     this.routine = new RoutineWork(host.clock);
     this.keys = new KeyComparison(host, this.votes, this.routine);
@@ -244,7 +248,22 @@ export class Observer {
     // If etcd did not respond, measure the outage from the time the request was sent.
     const durations = this.observationHistory.durations(named, nowMs, { silent: startedMs });
     this.removedGeneration = this.wasRemoved && named.includes('removed') ? spec.generation : undefined;
-    return { observation, observed: await this.withTransferFacts({ ...state, durations }, poll) };
+    const complete = this.withPatroniRisk({ ...state, durations }, poll);
+    return { observation, observed: await this.withTransferFacts(complete, poll) };
+  }
+
+  private withPatroniRisk(
+    observed: ObservedState,
+    { spec, observation, credentials }: LatencyPoll,
+  ): ObservedState {
+    const { maintenance } = observed;
+    if (maintenance === undefined || !isRoutineInterruptionDue(observed)) return observed;
+    const endpoint = observation.endpoints.find(({ node }) => node === spec.node)?.admin?.endpoint;
+    const patroni: PatroniRisk =
+      endpoint === undefined || credentials === undefined
+        ? { kind: 'checking' }
+        : this.patroni.observe(maintenance.members, { endpoint, ...credentials });
+    return { ...observed, maintenance: { ...maintenance, patroni } };
   }
 
   /** Adds what a leader needs to choose its successor, if it is slow, being repaired or due for defragmentation. */

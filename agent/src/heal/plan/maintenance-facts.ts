@@ -27,7 +27,15 @@ export interface MaintenanceFacts {
   readonly lastPeerDefrags: Readonly<Record<string, PastDefrag | undefined>>;
   readonly lastDisarmAgoMs: number | undefined;
   readonly prefixes: PastPrefixScan | undefined;
+  /** Set only while a routine defragmentation is about to interrupt the member. */
+  readonly patroni?: PatroniRisk | undefined;
 }
+
+/** Whether an interruption of the member could make a Patroni cluster demote its primary. */
+export type PatroniRisk =
+  | { readonly kind: 'checking' }
+  | { readonly kind: 'unreadable'; readonly why: string }
+  | { readonly kind: 'checked'; readonly endangered: readonly string[] };
 
 export interface MemberDbSize {
   readonly id: MemberId;

@@ -32,6 +32,8 @@ function outcome(situation: Situation): string | undefined {
   return decision?.step.kind ?? (wait && `${wait.rule}/${wait.cause ?? ''}`);
 }
 
+const oldPatroni = { patroni: { kind: 'checked', endangered: ['/service/db/'] } } as const;
+
 const replacing = {
   nodes: [0, 2],
   peers: [peer(0), peer(1, { intent: 'repairing' })],
@@ -95,6 +97,19 @@ test.each<[string, Situation, string | undefined]>([
   ],
   ['etcd 3.5.5', { sizes: { version: '3.5.5' } }, 'defragment/defragBug'],
   ['a full disk', { localNode: { ...observed().localNode, freeBytes: 150 * mib } }, 'defragment/copySpace'],
+  ['an old Patroni', { facts: oldPatroni }, 'defragment/oldPatroni'],
+  [
+    'an old Patroni and a leader',
+    { nodes: [2, 3, 4], others: small, facts: oldPatroni },
+    'defragment/oldPatroni',
+  ],
+  ['an old Patroni near the quota', { facts: oldPatroni, sizes: { fileBytes: 900 * mib } }, 'defragment'],
+  ['an old Patroni on NOSPACE', { facts: oldPatroni, sizes: full, alarms: [noSpace] }, 'defragment'],
+  [
+    'a failed search for Patroni',
+    { facts: { patroni: { kind: 'unreadable', why: '' } } },
+    'defragment/oldPatroni',
+  ],
   ['a pause', { pause }, 'defragment/notPaused'],
   ['a paused peer', withPeer({ paused: true }), 'defragment/notPaused'],
   ['an unreachable agent', { peers: [peer(0), unreachablePeer(1)] }, 'defragment/agents'],

@@ -342,7 +342,7 @@ describe('the healing plan for any generated cluster state', () => {
     // These states have no maintenance policy. maintenance-rules.test.ts has a case for each of its names.
     const maintenance =
       `compactHistory defragment disarmNoSpace quotaFull window noWindow defragBug copySpace backoff
-      agents members otherWork noRetention`.split(/\s+/);
+      agents members otherWork oldPatroni noRetention`.split(/\s+/);
     // These states have no slow member. The tests in latency/ and cluster-rules.test.ts cover those names.
     const slow = [
       'slowMember',

@@ -15,14 +15,6 @@ import { rerunAdvice } from './retry.js';
 import { shellQuote } from './shell-quote.js';
 import { coordinator, rerunCommand } from './suggested-commands.js';
 
-/** An application that loses access to etcd when authentication is enabled. */
-export interface LockedOutApplication {
-  readonly user: string;
-  readonly program?: string | undefined;
-  readonly lacks: 'user' | 'role' | 'certificate';
-  readonly needsPassword: boolean;
-}
-
 /**
  * Suggests rerunning the failed command with `--manual`, because a manual installation needs the same package options.
  */
@@ -245,50 +237,6 @@ export function keepClusterAdvice(): string {
 
 export function stopOtherEtcdAdvice(node: string): string {
   return `if that etcd is no longer needed, and no quorum depends on it, on ${node}: systemctl disable --now etcd`;
-}
-
-/** `patroniPrefixes` returns the key prefixes that a Patroni user needs, or none if no Patroni is known to run. */
-export function grantAccessAdvice(
-  locked: readonly LockedOutApplication[],
-  patroniPrefixes: (user: string) => readonly string[] = () => [],
-): string {
-  const commands = locked.flatMap((each) =>
-    commandsFor(each, each.program === 'patroni' ? patroniPrefixes(each.user) : []),
-  );
-  return [`eval "$(${coordinator()} env)"`, ...commands].join('\n');
-}
-
-function commandsFor(
-  { user, program, lacks, needsPassword }: LockedOutApplication,
-  prefixes: readonly string[],
-): string[] {
-  const name = shellQuote(user);
-  if (lacks === 'certificate')
-    return [
-      `${coordinator()} certs client ${name} ${program === 'patroni' ? '--no-cn' : '--cn'}   # deploy it before you continue`,
-    ];
-  // With a password, an old patronictl cannot pause the cluster while authentication is disabled.
-  const when =
-    prefixes.length > 0
-      ? 'do not give Patroni the password until the next plan says so'
-      : 'set the same username and password in Patroni';
-  const password = program === 'patroni' ? `   # ${when}` : '';
-  const add =
-    lacks === 'user' ? [`etcdctl user add ${name}${needsPassword ? password : ' --no-password'}`] : [];
-  // kube-apiserver needs the root role because it compacts the database, which no other role may do.
-  if (program === 'kube-apiserver') return [...add, `etcdctl user grant-role ${name} root`];
-  const grant = (words: readonly string[]): string =>
-    [
-      ...words.map((prefix) => `etcdctl role grant-permission ${name} readwrite --prefix=true ${prefix}`),
-      `etcdctl user grant-role ${name} ${name}`,
-    ].join(' && ');
-  const role = [...add, `etcdctl role add ${name}`];
-  if (prefixes.length > 0) return [...role, grant(prefixes.map(shellQuote))];
-  if (program === 'patroni')
-    return [...role, `${grant(['/service/'])}   # /service/ is Patroni's namespace setting`];
-  // Write the key prefix as `${KEY_PREFIX:?}`, so that the command fails until the user sets that variable. If the user
-  // pasted a plain placeholder without editing it, etcd would accept it as the prefix.
-  return [...role, `${grant([`"\${KEY_PREFIX:?}"`])}   # set KEY_PREFIX to the application's key prefix`];
 }
 
 export function addInstallSourceAdvice(): string {

@@ -1,7 +1,7 @@
 /** The commands that manage certificates and etcd authentication. */
 import { clientPrograms } from '../../operations/security/clients/plan/settings.js';
 import { defineParentCommand, defineSubcommand } from './define.js';
-import { choiceArguments, flagOption, positionalArgument, stringOption } from './parameters.js';
+import { choiceArguments, flagOption, listOption, positionalArgument, stringOption } from './parameters.js';
 import { disconnectClientsFlag, dryRunFlag, yesFlag } from './shared-options.js';
 
 const printSteps = dryRunFlag('print the steps without making changes');
@@ -29,7 +29,8 @@ export const securityCommands = {
     examples: ['certs renew --due', 'certs renew etcd1'],
   }),
   'certs client': defineSubcommand({
-    summary: 'issue or renew a client certificate for an application',
+    summary:
+      "issue or renew an application's certificate, and give it an etcd user if authentication is enabled",
     options: {
       name: positionalArgument('<name>'),
       out: stringOption('--out <dir>', 'output directory (default: named after the application)'),
@@ -42,8 +43,17 @@ export const securityCommands = {
         clientPrograms,
         { kubernetes: 'kube-apiserver' },
       ),
+      prefixes: listOption(
+        '--prefix <prefix>',
+        'grant these keys instead of /NAME/, or /service/NAME/ for Patroni; can be repeated',
+      ),
+      newPassword: flagOption(
+        '--new-password',
+        "replace the user's password; the previous one stops working at once",
+      ),
+      disconnectClients: disconnectClientsFlag,
     },
-    examples: ['certs client patroni --for patroni', 'certs client app --csr app.csr --out ./app'],
+    examples: ['certs client db1 --for patroni', 'certs client billing --prefix /billing/'],
   }),
   'certs list': defineSubcommand({
     summary: 'list application certificates',

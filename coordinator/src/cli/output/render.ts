@@ -1,10 +1,11 @@
 /** Renders a command's result as a table, JSON or YAML. */
 import { stringify } from 'yaml';
 import { apiVersion, type CommandView, type OutputFormat } from '../../base/view.js';
-import { writeStderr, writeStdout } from './streams.js';
+import { makeStdoutPrivate, writeStderr, writeStdout } from './streams.js';
 
 /** Prints the result on stdout and its notes on stderr. */
 export function printView(view: CommandView, format: OutputFormat): void {
+  if (view.isSecret === true) makeStdoutPrivate();
   writeStdout(renderView(view, format));
   for (const note of view.notes ?? []) writeStderr(`${note}\n`);
 }

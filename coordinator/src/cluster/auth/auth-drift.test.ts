@@ -14,11 +14,11 @@ it.each([
   const { cluster, state, record } = await certifiedCluster();
   const read = vi
     .spyOn(authStateModule, 'tryReadAuthState')
-    .mockResolvedValue(change && { ...before, needsPasswords: false, ...change });
+    .mockResolvedValue(change && { ...before, roles: [], needsPasswords: false, ...change });
   await saveAuthRecord(state, { ...before, unconfirmed: true });
   const drift = await detectAuthDrift(cluster, record, { confirmIfSame: true });
   expect(drift === 'unknown' ? drift : drift?.changes.length).toBe(count);
-  read.mockResolvedValue({ ...before, needsPasswords: false });
+  read.mockResolvedValue({ ...before, roles: [], needsPasswords: false });
   await detectAuthDrift(cluster, record);
   expect(await readAuthRecord(state)).toEqual({ ...before, unconfirmed: true });
   await detectAuthDrift(cluster, record, { confirmIfSame: true });
@@ -27,7 +27,11 @@ it.each([
 
 it('users that an emergency restore could not compare are reported until the operator confirms them', async () => {
   const { cluster, state, record } = await certifiedCluster();
-  vi.spyOn(authStateModule, 'tryReadAuthState').mockResolvedValue({ ...before, needsPasswords: false });
+  vi.spyOn(authStateModule, 'tryReadAuthState').mockResolvedValue({
+    ...before,
+    roles: [],
+    needsPasswords: false,
+  });
   await saveAuthRecord(state, { enabled: true, unconfirmed: true });
   expect(await detectAuthDrift(cluster, record, { confirmIfSame: true })).toEqual({
     changes: [expect.stringContaining('passwords')],

@@ -17,6 +17,7 @@ const callMsMax = 10_000;
 export interface EtcdAuthState extends AuthSettings {
   /** Whether every user must have a password, as etcd 3.3 requires. */
   readonly needsPasswords: boolean;
+  readonly roles: readonly string[];
 }
 
 export async function withAuthClient<T>(
@@ -44,6 +45,7 @@ export async function readAuthState(access: EtcdAuthClient): Promise<EtcdAuthSta
   return {
     enabled: await access.isOn(),
     users: await access.users(),
+    roles: await access.roles(),
     needsPasswords: access.needsPasswords(),
   };
 }

@@ -14,6 +14,7 @@ import {
 } from '@etcd-agent/etcd';
 import { grpcStream, openGrpcClient } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/suggested-commands.js';
+import { generatePassword } from '../../store/ca/application-users.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { loginFile, readLogin } from '../../store/ca/etcd-login-file.js';
 import type { StateDir } from '../../store/state/state-dir.js';
@@ -104,7 +105,7 @@ export async function isLoginNewerThan(state: StateDir, incarnationId: string): 
 
 /** The name is random too, so that a user of this name in any database or snapshot has this password. */
 function newLogin(): Login {
-  const password = randomBytes(24).toString('hex');
+  const password = generatePassword();
   return { name: `etcd-agent-${randomBytes(4).toString('hex')}`, password: () => password };
 }
 

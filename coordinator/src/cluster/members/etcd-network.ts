@@ -6,6 +6,7 @@ import {
   connectKeyClient,
   connectMemberClient,
   connectSnapshotClient,
+  readApplications,
 } from '@etcd-agent/etcd';
 import { acceptsConnections, handshakeError } from '@etcd-agent/platform';
 import { httpGetText } from './http-get-text.js';
@@ -17,6 +18,7 @@ export const etcdNetwork = {
   connectAuthClient,
   connectSnapshots: connectSnapshotClient,
   connectDowngrade: connectDowngradeClient,
+  readApplications,
   acceptsConnections,
   handshakeError,
   getText: httpGetText,

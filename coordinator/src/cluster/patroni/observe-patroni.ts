@@ -1,5 +1,5 @@
 /** Reads the facts about a managed cluster that the table of Patroni conflicts needs. */
-import type { AuthSettings } from '@etcd-agent/etcd';
+import { type AuthSettings, findPatroniClusters, type PatroniSearch } from '@etcd-agent/etcd';
 import { Failure } from '../../base/failure.js';
 import { runningVersions } from '../agents/plan/versions.js';
 import { tryReadAuthState } from '../auth/auth-state.js';
@@ -9,9 +9,8 @@ import { desiredNodes } from '../record/bootstrapped-record.js';
 import type { Cluster } from '../record/open-cluster.js';
 import { readCluster, readClusterRecord } from '../record/open-cluster.js';
 import { openMaintenanceContext } from '../record/open-maintenance.js';
-import { findPatroniClusters } from './find-patroni.js';
 import { findConflictsOfChange, type PatroniConflict } from './plan/conflicts.js';
-import { type EtcdSetup, etcdSetupOf, type PatroniObservation, type PatroniSearch } from './plan/facts.js';
+import { type EtcdSetup, etcdSetupOf, type PatroniObservation } from './plan/facts.js';
 
 interface ObservedMember {
   readonly node: string;

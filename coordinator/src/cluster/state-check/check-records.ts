@@ -2,6 +2,7 @@
 import { isCertificateFile, isPrivateKey } from '@etcd-agent/pki';
 import * as z from 'zod';
 import { adoptedSchema } from '../../store/ca/adopted.js';
+import { applicationUserSchema } from '../../store/ca/application-users.js';
 import { monitorsRecordSchema } from '../../store/ca/monitor.js';
 import { standbyCasSchema } from '../../store/ca/rotation-record.js';
 import { backupKeySchema } from '../../store/state/backup-key.js';
@@ -23,6 +24,7 @@ import {
 import { recoveryGradeSchema, survivorSnapshotSchema } from '../../store/state/recovery-files.js';
 import { releaseDigestSchema } from '../../store/state/release-digests.js';
 import { savedSnapshotSchema } from '../../store/state/saved-snapshots.js';
+import { userFilePattern } from '../../store/state/state-digest.js';
 import { parseJson } from '../../store/state/state-dir.js';
 import type { StateFiles } from '../../store/state/state-encryption.js';
 import { authRecordSchema } from '../auth/auth-drift.js';
@@ -38,6 +40,7 @@ const schemas: readonly (readonly [path: RegExp, schema: z.ZodType])[] = [
   [/^state-versions\.json$/, stateHistorySchema],
   [/^s3-owner\.json$/, ownerSchema],
   [/^admin\/auth\.json$/, authRecordSchema],
+  [userFilePattern, applicationUserSchema],
   [/^ca\/adopted\.json$/, adoptedSchema],
   [/^ca\/issued\.json$/, issuedCertificatesRecordSchema],
   [/^ca\/ledger\.json$/, ledgerRecordSchema],

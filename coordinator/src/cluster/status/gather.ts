@@ -1,5 +1,6 @@
 /** Collects raw status data about the members, agents and certificates without interpreting it. */
 
+import { type ApplicationFacts, EtcdError } from '@etcd-agent/etcd';
 import { certificateSha256, splitCertificates } from '@etcd-agent/pki';
 import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
@@ -38,6 +39,7 @@ import { gatherStateCopyFacts, type StateCopyFacts } from './backups/state-copie
 import type { UploadFacts } from './backups/uploaded-snapshots.js';
 import { type ConfirmedProbe, confirmProbe } from './confirm-probe.js';
 import { type AgentsView, viewAgents } from './gather-agents.js';
+import { gatherApplicationFacts } from './security/applications.js';
 import type { HardeningFacts } from './security/hardening.js';
 import type { HashedCertificate } from './security/trust.js';
 import { readV2ApiUsage } from './security/v2-usage.js';
@@ -68,6 +70,7 @@ export interface ClusterStatusInputs {
   readonly stateDir?: StateDirFacts;
   readonly missedChanges?: readonly MissedChange[] | undefined;
   readonly authDrift?: AuthDrift | undefined;
+  readonly applications?: ApplicationFacts | undefined;
   readonly v2?: HardeningFacts['v2'];
   /** Undefined if scheduled snapshots cannot be overdue. */
   readonly scheduleHistory: SnapshotScheduleHistory | undefined;
@@ -140,6 +143,14 @@ export async function gatherClusterFacts(
   // Without a quorum, the settings are not expected to be readable.
   if (authDrift === 'unknown' && observed?.endpoints.some(({ health }) => health.kind === 'healthy'))
     unread.push({ fact: 'authDrift', why: 'a restore may have changed them, and etcd did not answer' });
+  const mayHaveApplications =
+    cluster.topology.authentication === true ||
+    agents.adopted !== undefined ||
+    certificates.some(({ isClient }) => isClient);
+  const applications = mayHaveApplications
+    ? await recent('applications', () => gatherApplicationFacts(cluster, record, observed))
+    : undefined;
+  if (applications instanceof EtcdError) unread.push({ fact: 'applications', why: applications.message });
   const scheduleHistory = await recent(`schedule ${views.map(({ node }) => node).join()}`, () =>
     gatherSnapshotScheduleHistory(cluster, record, views),
   );
@@ -156,6 +167,7 @@ export async function gatherClusterFacts(
     runningCommand: (await runningCommand(cluster.state))?.replace(/^coordinator /, ''),
     missedChanges,
     authDrift: authDrift === 'unknown' ? undefined : authDrift,
+    applications: applications instanceof EtcdError ? undefined : applications,
     scheduleHistory,
     v2: agents.adopted && (await recent('v2', () => readV2ApiUsage(cluster, observed))),
     uploads: await gatherUploadFacts(cluster, record, uploads, views),

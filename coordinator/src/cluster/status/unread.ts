@@ -12,6 +12,7 @@ export const optionalFacts = {
   scheduleHistory: { subject: 'the history of snapshots', mayHideProblem: true },
   missedChanges: { subject: 'the changes that were missed', mayHideProblem: true },
   authDrift: { subject: 'the authentication settings', mayHideProblem: true },
+  applications: { subject: "the applications' access", mayHideProblem: true },
   webhook: { subject: 'the state of the webhook', mayHideProblem: false },
   rewritten: { subject: 'the rewritten files', mayHideProblem: false },
   outages: { subject: 'the outages', mayHideProblem: false },

@@ -11,11 +11,14 @@ import { desiredNodes, readEditedTopology } from '../../cluster/record/bootstrap
 import { loggedActions } from '../../store/audit/logged-actions.js';
 import { rememberConvergeFile } from '../../store/state/converge-file.js';
 import { initBackup } from '../backup/state/init-backup.js';
+import { reportAuthentication } from '../change/apply/apply-authentication.js';
 import { applyChange } from '../change/apply/apply-change.js';
 import { readdressChange, readdressMsMax } from '../change/readdress/readdress-change.js';
 import { resumeRestoreChange } from '../recovery/from-snapshot/resume-change.js';
 import { resultOfChange, runChange } from '../runner/run-change.js';
 import { type StageGuard, stageRunOptions } from '../runner/run-stages.js';
+import { authChange } from '../security/clients/authentication.js';
+import { describeAuthPlan } from '../security/clients/plan/plan-auth.js';
 import type { BootstrapObservation } from '../setup/bootstrap/observe-and-plan.js';
 import { bootstrap } from '../setup/bootstrap/run.js';
 import { initStateDirectory } from '../setup/init-state.js';
@@ -81,6 +84,12 @@ export async function executeConvergeStage(
           stageRunOptions(guard, ({ steps }) => steps),
         );
       return;
+    case 'authentication': {
+      const change = authChange(context.stateDir, stage.enabled, request.disconnectClients);
+      const { plan } = await runChange(context, change, stageRunOptions(guard, describeAuthPlan));
+      for (const text of reportAuthentication(context, plan)) onUnmet(text);
+      return;
+    }
     case 'upgrade':
       await runChange(
         context,

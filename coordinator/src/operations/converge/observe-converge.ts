@@ -1,7 +1,7 @@
 /** Collects the input for `planConvergeStages`, and validates as much of the request as is possible before any change. */
 
 import { join } from 'node:path';
-import { checkCompactionSettings, harmfulSettings } from '@etcd-agent/etcd';
+import { checkCompactionSettings, harmfulSettings, parseEtcdVersion } from '@etcd-agent/etcd';
 import { linuxFiles } from '@etcd-agent/platform';
 import { withNextStep } from '../../base/advice/next-step.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
@@ -10,6 +10,7 @@ import { coordinator } from '../../base/advice/suggested-commands.js';
 import { warning } from '../../base/advice/warning.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
+import { checkFirstAuthentication } from '../../cluster/auth/plan/authentication.js';
 import { openCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
 import { refuseDuringRestore } from '../../cluster/record/unfinished-restore.js';
 import { refuseDestroyedCluster } from '../../store/state/destruction.js';
@@ -94,7 +95,8 @@ export async function observeConverge(
   }
   await previewRelease(context.progress, stored?.cluster.state, target, facts.hosts);
   const warnings = [...facts.warnings, ...(await previewBootstrap(context, facts))];
-  return { ...facts, warnings, skipped: describeSkippedNodes(facts) };
+  const skippedKey = facts.authentication?.kind === 'skipped' ? [facts.authentication.why] : [];
+  return { ...facts, warnings, skipped: [...describeSkippedNodes(facts), ...skippedKey] };
 }
 
 /** A forgotten or unnecessary sudo selects an empty state directory, so the cluster's own hosts look foreign. */
@@ -145,6 +147,8 @@ function refuseBadFirstTopology({ file, reading: { topology }, remove }: Converg
       where,
       ...refusalAdvice.topologyWrong({ file }),
     });
+  const { install } = topology.etcd;
+  if (install?.from === 'release') checkFirstAuthentication(topology, parseEtcdVersion(install.version));
 }
 
 async function previewInit(

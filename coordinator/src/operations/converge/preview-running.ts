@@ -23,6 +23,7 @@ import {
 import { dnsNamesOf, nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { type ParsedTopology, parseTopology } from '../../store/topology/read.js';
 import { isUploadedSource } from '../../store/topology/schema/install-settings.js';
+import { previewAuthentication } from '../change/apply/apply-authentication.js';
 import { applyChange } from '../change/apply/apply-change.js';
 import { readdressChange, readdressMsMax } from '../change/readdress/readdress-change.js';
 import { checkNameResolution } from '../rehearsal/check-names.js';
@@ -139,6 +140,13 @@ export async function previewRunningCluster(
     mayRehearse,
   });
 
+  const authentication = await previewAuthentication(context, scope, {
+    observed,
+    disconnectClients: request.disconnectClients,
+    addsMembers: joining.length > 0,
+    upgradedTo: upgrade?.kind === 'planned' ? upgrade.target.version.text : undefined,
+  });
+
   // `bootstrap` and `upgrade` send the specs themselves.
   const interrupted = (await interruptedChange(cluster.state))?.action;
   const isUnfinished =
@@ -159,12 +167,14 @@ export async function previewRunningCluster(
         : undefined,
     upgrade,
     isUpgradeFirst,
+    authentication,
     additions,
     leaving,
     resumesBootstrap: interrupted === loggedActions.bootstrap,
     warnings: [
       ...rehearsed,
       ...warnings,
+      ...(authentication?.kind === 'planned' ? authentication.warnings : []),
       ...(stopsEtcd
         ? dependentUnitWarnings(
             await queryDependentUnits(observed.connections.links),

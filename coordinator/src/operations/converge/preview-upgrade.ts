@@ -101,10 +101,11 @@ export async function previewUpgrade(
 
   const stored = await openMaintenanceContext(context.stateDir);
   const maintenance = { ...stored, cluster: { ...stored.cluster, topology } };
-  const facts = onlyMembers(
-    await readUpgradeFacts(context, { maintenance, connections }, undefined, known),
-    members,
-  );
+  const facts = {
+    ...onlyMembers(await readUpgradeFacts(context, { maintenance, connections }, undefined, known), members),
+    // An earlier stage disables it.
+    ...(observed.target.authentication === false && { authEnabled: false }),
+  };
   const plan = planUpgrade(facts, request.canary, request.disconnectClients);
   if (plan.steps.length === 0) return { warnings: [] };
   const isOnHosts = !request.dryRun || known === undefined;

@@ -1,4 +1,5 @@
 /** Collects the facts for `coordinator destroy`, and checks that every reachable agent can do its part. */
+import type { PatroniSearch } from '@etcd-agent/etcd';
 import { certificateSha256 } from '@etcd-agent/pki';
 import { acceptsConnections, DialError, ignoreErrors } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/suggested-commands.js';
@@ -9,7 +10,6 @@ import { dialNode, type NodeLink } from '../../cluster/link/dial-node.js';
 import { readJoinToken } from '../../cluster/link/join-tokens.js';
 import { readNodeRecord } from '../../cluster/link/node-records.js';
 import { searchPatroni } from '../../cluster/patroni/observe-patroni.js';
-import type { PatroniSearch } from '../../cluster/patroni/plan/facts.js';
 import {
   type Cluster,
   clusterLinkCredentials,

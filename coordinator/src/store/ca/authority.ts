@@ -17,6 +17,7 @@ import { Failure } from '../../base/failure.js';
 import { DamagedStateFailure } from '../state/damaged-file.js';
 import type { StateDir } from '../state/state-dir.js';
 import type { PkiSettings } from '../topology/schema/pki-settings.js';
+import { readApplicationUserPaths } from './application-users.js';
 import { loginFile, readLogin } from './etcd-login-file.js';
 import {
   agentCaExpiry,
@@ -149,6 +150,7 @@ export async function exposedKeyFiles(state: StateDir): Promise<string[]> {
     ...authorityKeyFiles.map((name) => state.file('ca', name)),
     state.file('admin', 'etcd-client-key.pem'),
     state.file(...loginFile),
+    ...(await readApplicationUserPaths(state)).map((path) => state.file(path)),
     state.file('link', 'coordinator-key.pem'),
   ];
   const seen = await Promise.all(keys.map((path) => linuxFiles.stat(path)));

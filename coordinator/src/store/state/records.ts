@@ -200,6 +200,10 @@ export const issuedCertificatesRecordSchema = z.strictObject({
 });
 export type IssuedCertificatesRecord = z.infer<typeof issuedCertificatesRecordSchema>;
 
+/** The key prefixes that an application may read and write, or etcd's root role. */
+export const grantSchema = z.union([z.literal('root'), z.array(z.string().min(1)).readonly()]);
+export type Grant = z.infer<typeof grantSchema>;
+
 export const ledgerRecordSchema = z.strictObject({
   certificates: z.array(
     z.strictObject({

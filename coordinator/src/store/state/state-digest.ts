@@ -12,6 +12,9 @@ export const certificateListFiles = {
   ledger: 'ca/ledger.json',
 } as const;
 
+/** Matches the record of an application's etcd user. A merge takes the later one. */
+export const userFilePattern = /^admin\/user-(.+)\.json$/;
+
 /** Each directory keeps its own, so a refused command or a saved snapshot does not count as a change. */
 export const localLogFiles: readonly string[] = ['audit.jsonl', 'snapshots.json'];
 
@@ -27,7 +30,8 @@ export function stateDigest(files: StateFiles): string {
 /** Covers the files that depend on each other, and that a merge therefore takes from one side as a whole. */
 export function configurationDigest(files: StateFiles): string {
   const mergeable: readonly string[] = [...Object.values(certificateListFiles), backupKeyFile];
-  return stateDigest(Object.fromEntries(Object.entries(files).filter(([path]) => !mergeable.includes(path))));
+  const isMergeable = (path: string): boolean => mergeable.includes(path) || userFilePattern.test(path);
+  return stateDigest(Object.fromEntries(Object.entries(files).filter(([path]) => !isMergeable(path))));
 }
 
 /**

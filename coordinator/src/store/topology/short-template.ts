@@ -2,7 +2,7 @@
 import { recommendedVersion } from '@etcd-agent/etcd';
 import { Document } from 'yaml';
 import { templateSnapshots } from './schema/snapshot-settings.js';
-import { clusterNameLine } from './template.js';
+import { authenticationLine, clusterNameLine } from './template.js';
 import type { TemplateNode } from './template-nodes.js';
 
 export type TemplateApplication = 'patroni' | 'kubernetes';
@@ -26,6 +26,7 @@ export function shortTemplate(
   return `# To apply this file, now and after every edit: coordinator apply -f cluster.yaml --converge
 # For more settings, run coordinator template without addresses.
 ${clusterNameLine(name).padEnd(36)} # cannot be changed later
+${authenticationLine}
 nodes:
   - ${nodeLines.join('\n  - ')}
 etcd:

@@ -1,4 +1,4 @@
-import { recommendedVersion } from '@etcd-agent/etcd';
+import { fixedPatroniReleases, recommendedVersion } from '@etcd-agent/etcd';
 import { stringify } from 'yaml';
 import { etcdSettings } from './schema/etcd-settings.js';
 import { templateSnapshots } from './schema/snapshot-settings.js';
@@ -10,6 +10,8 @@ export function clusterNameLine(name = 'etcd-cluster'): string {
   return stringify({ name }).trimEnd();
 }
 
+export const authenticationLine = `authentication: true                 # set to false if you must run a Patroni before ${fixedPatroniReleases}`;
+
 export function annotatedTemplate(name: string | undefined): string {
   return topologyTemplate.replace(clusterNameLine(), clusterNameLine(name));
 }
@@ -18,6 +20,9 @@ export function annotatedTemplate(name: string | undefined): string {
 export const topologyTemplate = `# Topology of an etcd cluster. Unknown keys are errors.
 # To create the cluster, and after every later edit, run: coordinator apply -f cluster.yaml --converge
 ${clusterNameLine()}
+
+# Each application can use only the keys that coordinator certs client grants it.
+${authenticationLine}
 
 # One entry per host. Use an odd number: three nodes tolerate one failure, five tolerate two.
 nodes:

@@ -1,8 +1,11 @@
 /** Client for managing etcd authentication and users, built on the etcd3 library. */
 import { randomBytes } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import { prefixRange, wireRangeEnd } from '../keys/key-range.js';
 import { type EtcdVersion, featuresOf } from '../versions/versions.js';
 import type { EtcdError } from './admin.js';
 import { etcd3Transport, withEtcd3 } from './etcd3-client.js';
+import type { Login } from './login-session.js';
 import { type EtcdConnection, openRpc, type Rpc } from './rpc.js';
 
 export interface EtcdUser {
@@ -34,9 +37,8 @@ export class EtcdAuthClient {
     private readonly oldest: EtcdVersion,
   ) {}
 
-  async isOn(): Promise<boolean> {
-    if (!featuresOf(this.oldest).tellsAccess) return probeAuth(this.rpc);
-    return (await withEtcd3(this.rpc, ({ auth }) => auth.authStatus())).enabled;
+  isOn(): Promise<boolean> {
+    return isAuthEnabled(this.rpc, this.oldest);
   }
 
   /** Returns a number that increases with every change to a user or role, or undefined before etcd 3.5. */
@@ -47,6 +49,10 @@ export class EtcdAuthClient {
 
   users(): Promise<readonly EtcdUser[]> {
     return listUsers(this.rpc);
+  }
+
+  roles(): Promise<readonly string[]> {
+    return withEtcd3(this.rpc, async ({ auth }) => (await auth.roleList()).roles ?? []);
   }
 
   /** Whether every user needs a password, even with certificate authentication. True for etcd 3.3 and older. */
@@ -76,6 +82,63 @@ export class EtcdAuthClient {
     });
   }
 
+  /** Creates the role if it is missing, and lets it read and write the prefixes. Sends only the necessary changes. */
+  async ensureRole(role: string, prefixes: readonly string[], revokesOthers: boolean): Promise<void> {
+    const exists = (await this.roles()).includes(role);
+    const desired = prefixes.map((prefix) => {
+      const range = prefixRange(Buffer.from(prefix));
+      return { key: Buffer.from(range.from), range_end: Buffer.from(wireRangeEnd(range)) };
+    });
+    await withEtcd3(this.rpc, async ({ auth }) => {
+      if (!exists) await auth.roleAdd({ name: role });
+      const { perm: current = [] } = await auth.roleGet({ role });
+      for (const range of desired)
+        if (!current.some((each) => isSameRange(each, range)))
+          await auth.roleGrantPermission({ name: role, perm: { ...range, permType: 'Readwrite' } });
+      for (const each of revokesOthers ? current : [])
+        if (!desired.some((range) => isSameRange(each, range)))
+          await auth.roleRevokePermission({ role, key: each.key, range_end: each.range_end });
+    });
+  }
+
+  deleteRole(role: string): Promise<void> {
+    return withEtcd3(this.rpc, async ({ auth }) => void (await auth.roleDelete({ role })));
+  }
+
+  addUser({ name, password }: Login): Promise<void> {
+    return withEtcd3(this.rpc, async ({ auth }) => void (await auth.userAdd({ name, password: password() })));
+  }
+
+  deleteUser(name: string): Promise<void> {
+    return withEtcd3(this.rpc, async ({ auth }) => void (await auth.userDelete({ name })));
+  }
+
+  grantRole(user: string, role: string): Promise<void> {
+    return withEtcd3(this.rpc, async ({ auth }) => void (await auth.userGrantRole({ user, role })));
+  }
+
+  revokeRole(name: string, role: string): Promise<void> {
+    return withEtcd3(this.rpc, async ({ auth }) => void (await auth.userRevokeRole({ name, role })));
+  }
+
+  /** Also invalidates the user's tokens. */
+  changePassword({ name, password }: Login): Promise<void> {
+    return withEtcd3(this.rpc, async ({ auth }) => {
+      await auth.userChangePassword({ name, password: password() });
+    });
+  }
+
+  /** Requires authentication to be enabled. */
+  acceptsLogin(login: Login): Promise<boolean> {
+    return this.rpc.authenticate(login).then(
+      () => true,
+      (error: EtcdError) => {
+        if (error.reason.includes('authentication failed')) return false;
+        throw error;
+      },
+    );
+  }
+
   enable(): Promise<void> {
     return withEtcd3(this.rpc, async ({ auth }) => void (await auth.authEnable()));
   }
@@ -88,6 +151,20 @@ export class EtcdAuthClient {
   close(): void {
     this.rpc.close();
   }
+}
+
+interface PermittedRange {
+  readonly key?: Buffer;
+  readonly range_end?: Buffer;
+}
+
+function isSameRange(a: PermittedRange, b: PermittedRange): boolean {
+  return isDeepStrictEqual([a.key, a.range_end], [b.key, b.range_end]);
+}
+
+/** Sends only a request that `oldest` supports. Requires quorum. */
+export async function isAuthEnabled(rpc: Rpc, oldest: EtcdVersion): Promise<boolean> {
+  return featuresOf(oldest).tellsAccess ? (await rpc.call('Auth/AuthStatus')).flag(2) : probeAuth(rpc);
 }
 
 /**
@@ -108,9 +185,8 @@ export function probeAuth(rpc: Rpc): Promise<boolean> {
 /** Requires the root role if authentication is enabled. */
 export function listUsers(rpc: Rpc): Promise<EtcdUser[]> {
   return withEtcd3(rpc, async ({ auth }) => {
-    const users: EtcdUser[] = [];
-    for (const name of (await auth.userList()).users)
-      users.push({ name, roles: (await auth.userGet({ name })).roles });
-    return users;
+    // Each request waits for a raft commit, which concurrent ones share.
+    const { users } = await auth.userList();
+    return Promise.all(users.map(async (name) => ({ name, roles: (await auth.userGet({ name })).roles })));
   });
 }

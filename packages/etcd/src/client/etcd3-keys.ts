@@ -16,9 +16,9 @@ import { featuresOf, parseEtcdVersion } from '../versions/versions.js';
 import { EtcdError } from './admin.js';
 import { bufferOf, etcd3Transport, withEtcd3 } from './etcd3-client.js';
 import { createMemberClient } from './member-client.js';
+import { listLeases } from './read-range.js';
 import { type EtcdConnection, openRpc, type Rpc } from './rpc.js';
 
-const leasesAtOnce = 32;
 /** A field number that `MemberListRequest` does not define, so etcd skips its content. */
 const paddingField = 100;
 
@@ -143,17 +143,6 @@ class Etcd3Keys implements KeyClient, LeaseReader {
 
   close(): void {
     this.rpc.close();
-  }
-}
-
-export async function* listLeases(rpc: Rpc): ReturnType<LeaseReader['listLeases']> {
-  const { leases } = await withEtcd3(rpc, ({ lease }) => lease.leaseLeases());
-  for (let at = 0; at < leases.length; at += leasesAtOnce) {
-    const batch = leases.slice(at, at + leasesAtOnce);
-    const replies = await withEtcd3(rpc, ({ lease }) =>
-      Promise.all(batch.map(({ ID }) => lease.leaseTimeToLive({ ID, keys: true }))),
-    );
-    for (const { ID, keys } of replies) yield { id: leaseId(ID), keys };
   }
 }
 

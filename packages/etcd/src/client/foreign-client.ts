@@ -7,10 +7,9 @@ import type { LeaseReader, StoredKey } from '../keys/key-client.js';
 import { singleKeyRange } from '../keys/key-range.js';
 import { type EtcdUser, listUsers, probeAuth } from './auth-client.js';
 import { withEtcd3 } from './etcd3-client.js';
-import { listLeases } from './etcd3-keys.js';
 import { type Login, operatorSession } from './login-session.js';
 import { createMemberClient, type EtcdMemberClient, listMembers } from './member-client.js';
-import { type RangePage, type RangeQuery, readRange } from './read-range.js';
+import { listLeases, type RangePage, type RangeQuery, readRange } from './read-range.js';
 import { Rpc, type RpcChannel } from './rpc.js';
 import { createSnapshotClient, type RpcStreamFactory, type SnapshotClient } from './snapshot-client.js';
 

@@ -1,8 +1,8 @@
 /**
- * Reads a key range without loading the etcd3 library, for health checks and comparisons that run against a deadline.
+ * Reads keys and leases without loading the etcd3 library, for health checks and comparisons that run against a deadline.
  * The `data` commands use etcd3-keys.ts.
  */
-import type { KeyPage, KeyValue } from '../keys/key-client.js';
+import type { KeyPage, KeyValue, LeaseReader } from '../keys/key-client.js';
 import { type KeyRange, wireRangeEnd } from '../keys/key-range.js';
 import { KeyRecord } from '../keys/key-record.js';
 import { encodeMessage, type ProtobufMessage } from '../protobuf.js';
@@ -10,6 +10,9 @@ import type { Rpc } from './rpc.js';
 
 /** A page with one key cannot be split, so its size limit is above any practical `max-request-bytes`. */
 const recordBytesMax = 256 * 1024 ** 2;
+const leasesAtOnce = 32;
+/** Sets `LeaseTimeToLiveRequest.keys`. */
+const withKeys = 1n;
 
 export interface RangeQuery extends KeyRange {
   /** Maximum number of keys to return. The default is no limit. */
@@ -60,6 +63,17 @@ export async function readRecords(rpc: Rpc, query: RangeQuery): Promise<KeyPage<
     count: reply.number(4),
     revision: revisionOf(reply),
   };
+}
+
+export async function* listLeases(rpc: Rpc): ReturnType<LeaseReader['listLeases']> {
+  const ids = (await rpc.call('Lease/LeaseLeases')).messages(2).map((lease) => lease.uint64(1));
+  for (let at = 0; at < ids.length; at += leasesAtOnce)
+    yield* await Promise.all(
+      ids.slice(at, at + leasesAtOnce).map(async (id) => ({
+        id: id.toString(16),
+        keys: (await rpc.call('Lease/LeaseTimeToLive', encodeMessage(id, withKeys))).repeated(5),
+      })),
+    );
 }
 
 function revisionOf(reply: ProtobufMessage): string {

@@ -24,7 +24,8 @@ export function failedLogins(lines: Iterable<string>, sinceMs: number): FailedLo
   for (const line of lines) {
     if (!line.includes('invalid ')) continue;
     const logged = line.startsWith('{') ? readZap(line) : readCapnslog(line);
-    if (logged === undefined || logged.atMs < sinceMs) continue;
+    // `probeAuth` logs in without a name.
+    if (logged === undefined || logged.user === '' || logged.atMs < sinceMs) continue;
     if (logged.kind === 'wrongPassword') {
       if (/^[\w.@-]{1,64}$/.test(logged.user)) existing.add(logged.user);
       continue;

@@ -42,6 +42,7 @@ export const causeNeedsOperator = {
   agents: false,
   members: false,
   otherWork: false,
+  oldPatroni: false,
   noRetention: true,
 
   // A host is unreachable for this agent, but not for another.

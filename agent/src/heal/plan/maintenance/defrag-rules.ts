@@ -8,7 +8,15 @@
  * Without an alarm, every member and every agent must be present. During NOSPACE, writes have already stopped, so a
  * missing member or agent only delays defragmentation.
  */
-import { defragBytesNeeded, defragDefect, defragMsMax, laggingMembers, quorum } from '@etcd-agent/etcd';
+import {
+  defragBytesNeeded,
+  defragDefect,
+  defragMsMax,
+  fixedPatroniReleases,
+  isDefragPauseNoticeable,
+  laggingMembers,
+  quorum,
+} from '@etcd-agent/etcd';
 import {
   drainText,
   formatBytes,
@@ -66,6 +74,7 @@ export function defragmentRule(observed: ObservedState): HealOutcome {
     localBlocker(scope, need) ??
     windowBlocker(scope, need) ??
     clusterBlocker(scope, need) ??
+    patroniBlocker(scope, need) ??
     precedenceBlocker(scope);
   if (blocker !== undefined)
     return reportOutcome(`defragment/${blocker[0]}`, `${why}; ${blocker[1]}`, evidence);
@@ -284,6 +293,20 @@ function absenceBlocker(scope: MaintenanceScope): Blocker {
   return undefined;
 }
 
+/** Near the quota, an outage of all writes is the greater risk. */
+function patroniBlocker({ facts: { patroni } }: MaintenanceScope, need: DefragNeed): Blocker {
+  if (need !== 'routine' || patroni === undefined) return undefined;
+  if (patroni.kind === 'checking') return ['turn', 'checking the Patroni clusters'];
+  if (patroni.kind === 'unreadable')
+    return ['oldPatroni', `cannot check the Patroni clusters: ${patroni.why}`];
+  const [first] = patroni.endangered;
+  if (first === undefined) return undefined;
+  return [
+    'oldPatroni',
+    `Patroni cluster ${first} is older than ${fixedPatroniReleases}, and can demote its primary if a member stops; upgrade or pause it`,
+  ];
+}
+
 /** Followers go in the order of their names, and the leader goes last. */
 function precedenceBlocker(scope: MaintenanceScope): Blocker {
   const { observed, cluster, facts, own } = scope;
@@ -304,6 +327,13 @@ function precedenceBlocker(scope: MaintenanceScope): Blocker {
 
 function memberPeers({ observed, cluster }: Pick<MaintenanceScope, 'observed' | 'cluster'>) {
   return observed.peers.filter(({ node }) => cluster.members.some((member) => member.node === node));
+}
+
+/** Whether only the applications and the other members' turns can still postpone a routine stop or pause. */
+export function isRoutineInterruptionDue(observed: ObservedState): boolean {
+  const target = nextTarget(observed);
+  if (target?.need !== 'routine' || !isDefragPauseNoticeable(target.scope.own)) return false;
+  return isDefragDue(observed);
 }
 
 /**

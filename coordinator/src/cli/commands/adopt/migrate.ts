@@ -138,6 +138,11 @@ function migratedView(source: MigrationSourceFacts, result: MigrationResult): Co
       `  endpoints: ${endpoints.join(',')}`,
       `  CA file:   ${caFile}`,
       `  ${certificateText(certificates)}`,
+      ...(auth.enabled
+        ? [
+            `  an application without a user is rejected; to create one: ${coordinator()} certs client NAME --prefix PREFIX`,
+          ]
+        : []),
     ].join('\n'),
     exit: restore?.exit ?? 'ok',
     notes: [

@@ -34,6 +34,7 @@ export function applyPlanView(
   const { changes } = plan;
   const restarts = plan.kind === 'live' ? plan.waiting : [];
   const steps = describeApplySteps(plan, request);
+  const { authentication } = observed;
   const outdated =
     plan.kind === 'live'
       ? [...(plan.reconfigured ?? []), ...(plan.uploaders ?? []), ...(plan.notifiers ?? [])]
@@ -41,8 +42,16 @@ export function applyPlanView(
   return {
     document: { kind: 'Apply', outcome: 'planned', changes, restarts, steps },
     table: [changeLines(changes), ...(steps.length > 1 ? steps : [])].join('\n'),
-    exit: exitCode && changes.length + restarts.length + outdated.length > 0 ? 'pending' : 'ok',
-    notes: [...planNotes(plan, observed), ...impactOf(plan, observed), ...notes],
+    exit:
+      exitCode && (changes.length + restarts.length + outdated.length > 0 || authentication)
+        ? 'pending'
+        : 'ok',
+    notes: [
+      ...planNotes(plan, observed),
+      ...(authentication?.kind === 'skipped' ? [warning('existing', authentication.why)] : []),
+      ...impactOf(plan, observed),
+      ...notes,
+    ],
   };
 }
 

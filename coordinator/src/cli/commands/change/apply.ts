@@ -9,6 +9,7 @@ import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { readEditedTopology, readLostClusterRecord } from '../../../cluster/record/bootstrapped-record.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
+import { withAuthenticationKey } from '../../../operations/change/apply/apply-authentication.js';
 import { applyChange } from '../../../operations/change/apply/apply-change.js';
 import {
   isReaddressingTo,
@@ -51,7 +52,11 @@ export async function applyHandler(
   const resume = [coordinator(), 'apply -f', ...[resolve(file), ...options].map(shellQuote)].join(' ');
   const outcome = await runChange(
     context,
-    applyChange(context, request, async () => reading, resume),
+    withAuthenticationKey(
+      context,
+      applyChange(context, request, async () => reading, resume),
+      disconnectClients,
+    ),
     { dryRun, yes, disconnectClients, preview: (plan, observed) => applyPreview(plan, observed, request) },
   );
   if (outcome.kind === 'declined') throw declinedFailure();

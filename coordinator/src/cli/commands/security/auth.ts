@@ -3,37 +3,66 @@ import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { warningText } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
-import type { CommandView } from '../../../base/view.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
+import { ownerOf, prefixesOf } from '../../../cluster/auth/plan/users.js';
 import { stepsAfterChange } from '../../../cluster/patroni/plan/conflicts.js';
 import { declinedFailure, formatNumberedSteps, runChange } from '../../../operations/runner/run-change.js';
-import { authChange, observeAuth } from '../../../operations/security/clients/authentication.js';
-import { findLockedOutClients } from '../../../operations/security/clients/plan/access.js';
+import {
+  authChange,
+  observeAuth,
+  passwordsPendingText,
+} from '../../../operations/security/clients/authentication.js';
+import {
+  describeLockedOutClient,
+  findLockedOutClients,
+  grantAccessSteps,
+} from '../../../operations/security/clients/plan/access.js';
+import { findGrantedApplications } from '../../../operations/security/clients/plan/plan-missing-users.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
-import { lockedOutNotes } from './locked-out.js';
 
 export async function authStatusHandler({ stateDir }: CommandContext): Promise<CommandView> {
-  const { access, applications } = await observeAuth(stateDir);
+  const observed = await observeAuth(stateDir);
+  const { access, applications } = observed;
   const { enabled } = access;
   const locked = findLockedOutClients(applications, access);
+  const granted = findGrantedApplications(observed, []);
+  const managedPrefixes = (name: string): readonly string[] | null => {
+    const grant = granted.find((each) => each.name === name)?.grant;
+    return grant !== undefined && ownerOf(name, access) === 'coordinator' ? prefixesOf(grant) : null;
+  };
   const users = access.users.map(({ name, roles }) => ({
     name,
     roles,
+    prefixes: managedPrefixes(name),
     usedBy: [
       ...(name === 'root' ? ['operator', 'agents'] : []),
       ...(applications.some((each) => each.name === name) ? [name] : []),
     ],
   }));
-  const rows = users.map(({ name, roles, usedBy }) => [name, roles.join(', '), usedBy.join(', ')]);
+  const rows = users.map(({ name, roles, prefixes, usedBy }) => [
+    name,
+    roles.join(', '),
+    keysText(roles, prefixes),
+    usedBy.join(', '),
+  ]);
   return {
     document: { kind: 'AccessControl', enabled, users, lockedOut: locked },
     table: [
       stateText(enabled),
-      ...(rows.length === 0 ? [] : [renderTable(['USER', 'ROLES', 'USED BY'], rows)]),
+      ...(rows.length === 0 ? [] : [renderTable(['USER', 'ROLES', 'KEYS', 'USED BY'], rows)]),
     ].join('\n\n'),
     exit: enabled && locked.length > 0 ? 'degraded' : 'ok',
-    notes: lockedOutNotes(locked),
+    notes: enabled
+      ? [...locked.map(describeLockedOutClient), ...grantAccessSteps(locked, observed).map(nextStep)]
+      : // Only the plan of `auth enable` knows which users it can create.
+        [...locked.map(describeLockedOutClient), nextStep(`${coordinator()} auth enable`)],
   };
+}
+
+function keysText(roles: readonly string[], prefixes: readonly string[] | null): string {
+  if (roles.includes('root')) return 'all';
+  return prefixes === null ? 'see its roles' : prefixes.join(', ') || 'none';
 }
 
 export function authEnableHandler(
@@ -59,9 +88,10 @@ async function authSwitch(
   const outcome = await runChange(context, change, flags);
   const { kind, plan, observed, steps, notes } = outcome;
   if (kind === 'declined') throw declinedFailure();
-  const isDone = kind === 'done';
-  const conflicts = plan.patroniConflicts ?? [];
-  return {
+  const { hostSteps, patroniConflicts: conflicts = [] } = plan;
+  const isDone = kind === 'done' && hostSteps === undefined;
+  const key = observed.maintenance.cluster.topology.authentication;
+  const view: CommandView = {
     document: {
       kind: 'AccessControl',
       enabled: isDone ? enabled : observed.access.enabled,
@@ -69,13 +99,21 @@ async function authSwitch(
       steps,
       warnings: plan.warnings.map(warningText),
     },
-    table: isDone || steps.length === 0 ? stateText(enabled) : formatNumberedSteps(steps),
+    table:
+      kind === 'planned' && steps.length > 0
+        ? formatNumberedSteps(steps)
+        : stateText(enabled && hostSteps === undefined),
     notes: [
       ...notes,
+      ...(hostSteps ?? []).map(nextStep),
+      ...(isDone && key === !enabled
+        ? [`also set authentication: ${enabled} in your topology file, or the next apply reverts this`]
+        : []),
       ...(isDone ? stepsAfterChange(conflicts).map(nextStep) : []),
       ...(isDone && enabled ? [`if an application is rejected: ${coordinator()} auth disable`] : []),
     ],
   };
+  return withUnmet(view, kind === 'done' && !isDone ? [passwordsPendingText] : []);
 }
 
 function stateText(enabled: boolean): string {

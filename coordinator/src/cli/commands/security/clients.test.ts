@@ -64,6 +64,7 @@ async function issue(request: Partial<CliOptions<'certs client'>> = {}): Promise
     name: 'app',
     out: path('app'),
     ...{ csr: undefined, cn: false, noCn: false, expiry: undefined, program: undefined },
+    ...{ prefixes: [], newPassword: false, disconnectClients: false },
     ...request,
   });
   return notes.join('\n');

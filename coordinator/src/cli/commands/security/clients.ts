@@ -1,5 +1,6 @@
 /** Implements `coordinator certs client` and `coordinator certs list`. */
 import { join } from 'node:path';
+import { recommendedPatroniReleases } from '@etcd-agent/etcd';
 import { readCertificate } from '@etcd-agent/pki';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
@@ -7,26 +8,30 @@ import { warningText } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { goDurationText, monthsWarning } from '../../../base/durations.js';
 import { Failure } from '../../../base/failure.js';
-import type { CommandView } from '../../../base/view.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
+import { describeGrant, managedRoleOf, prefixesOf } from '../../../cluster/auth/plan/users.js';
 import { resultOfChange, runChange } from '../../../operations/runner/run-change.js';
 import { clientCertificateChange } from '../../../operations/security/clients/client-change.js';
 import { listClients } from '../../../operations/security/clients/list-clients.js';
 import {
-  applicationsNeedingUsers,
+  type ClientApplication,
+  describeLockedOutClient,
   findLockedOutClients,
+  grantAccessSteps,
 } from '../../../operations/security/clients/plan/access.js';
 import {
   certificateDeploySteps,
   reissueCommand,
 } from '../../../operations/security/clients/plan/deployment.js';
 import { issuedCertificateWarnings } from '../../../operations/security/clients/plan/plan-client.js';
+import type { UserPlan } from '../../../operations/security/clients/plan/plan-user.js';
 import {
   clientConfigSnippet,
   clientTlsFileNames,
+  passwordFileName,
 } from '../../../operations/security/clients/plan/settings.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
-import { lockedOutNotes } from './locked-out.js';
 
 export async function certsClientHandler(
   context: CommandContext,
@@ -44,33 +49,50 @@ export async function certsClientHandler(
   const request = { ...given, cn: cn || noCn ? cn : undefined, expiry: expiry && goDurationText(expiry) };
   const outcome = await runChange(context, clientCertificateChange(context, request));
   const issued = resultOfChange(outcome);
-  const { cluster, endpoints, access, authority, replaced } = outcome.observed;
-  const warnings = issuedCertificateWarnings(issued, authority.signer !== undefined);
+  const { endpoints, authority, replaced, user: facts } = outcome.observed;
+  const { application, user } = outcome.plan;
+  const { program, directory, keyElsewhere, password, unmet } = issued;
+  const warnings = [
+    ...issuedCertificateWarnings(issued, authority.signer !== undefined),
+    ...(user.kind === 'managed' ? user.warnings : []),
+  ];
+  const { access } = facts;
+  // `access` predates the user that this command has created.
   const locked =
     access?.enabled === true
-      ? findLockedOutClients(
-          applicationsNeedingUsers([issued], cluster.topology.etcd.clientCertificates),
-          access,
+      ? findLockedOutClients([application], access).filter(
+          ({ lacks }) => user.kind === 'manual' || lacks === 'certificate',
         )
       : [];
-  const { program, directory, keyElsewhere } = issued;
   const { serial, notAfter, subject } = readCertificate(issued.certificate);
-  const settings = program === undefined ? undefined : clientConfigSnippet(program, name, endpoints);
-  const files = Object.entries(clientTlsFileNames)
+  const settings =
+    program === undefined ? undefined : clientConfigSnippet(program, name, endpoints, password);
+  const hasPasswordFile = password !== undefined && program !== 'patroni';
+  const files = Object.entries({
+    ...clientTlsFileNames,
+    ...(hasPasswordFile && { password: passwordFileName }),
+  })
     .filter(([what]) => what !== 'key' || keyElsewhere !== true)
     .map(([what, file]) => [what, join(directory!, file)] as const);
-  return {
+  const steps = [
+    ...(access === undefined ? [] : grantAccessSteps(locked, { applications: [application], access })),
+    ...(unmet === undefined ? [] : [unmet.next]),
+    ...(user.kind === 'managed' ? user.patroniSteps : []),
+  ];
+  const view: CommandView = {
     document: {
       ...{ kind: 'ClientCertificate', name, commonName: subject.CN || null, serial },
       ...{ notAfter: notAfter.toISOString(), files: Object.fromEntries(files), endpoints },
       settings: settings ?? null,
       warnings: warnings.map(warningText),
       lockedOut: locked,
+      ...(user.kind !== 'disabled' && { user: unmet === undefined ? userDocument(name, user) : null }),
     },
     table: settings ?? files.map(([, file]) => file).join('\n'),
+    isSecret: password !== undefined && !hasPasswordFile,
     notes: [
       ...warnings,
-      ...lockedOutNotes(locked),
+      ...(unmet === undefined ? userNotes(application, user, hasPasswordFile) : []),
       ...certificateDeploySteps(issued),
       ...replaced
         .filter((old) => old !== serial)
@@ -79,8 +101,37 @@ export async function certsClientHandler(
             `after deploying the new certificate, revoke the previous one: ${coordinator()} certs revoke ${old}`,
         ),
       `valid until ${notAfter.toISOString().slice(0, 10)}; to renew it: ${reissueCommand(issued)}`,
+      ...steps.map(nextStep),
     ],
   };
+  return withUnmet(view, [
+    ...locked.map(describeLockedOutClient),
+    ...(unmet === undefined ? [] : [unmet.what]),
+  ]);
+}
+
+function userDocument(name: string, user: UserPlan): object | null {
+  if (user.kind === 'manual') return { name, isManaged: false, roles: user.roles, prefixes: null };
+  if (user.kind !== 'managed') return null;
+  const roles = [managedRoleOf(name), ...(user.grant === 'root' ? ['root'] : [])];
+  return { name, isManaged: true, roles, prefixes: prefixesOf(user.grant) };
+}
+
+function userNotes({ name, program }: ClientApplication, user: UserPlan, hasPasswordFile: boolean): string[] {
+  if (user.kind === 'manual')
+    return [
+      `the etcd user ${name} was created by hand, and keeps its password and roles: ${user.roles.join(', ') || 'none'}`,
+    ];
+  if (user.kind !== 'managed') return [];
+  return [
+    `granted: the etcd user ${name} has ${describeGrant(user.grant)}`,
+    ...(hasPasswordFile ? [`log in as ${name}, with the password in the file "${passwordFileName}"`] : []),
+    ...(program === 'patroni'
+      ? [
+          `use Patroni ${recommendedPatroniReleases}; with authentication, older releases can demote the primary`,
+        ]
+      : []),
+  ];
 }
 
 export async function certsListHandler({ stateDir }: CommandContext): Promise<CommandView> {

@@ -1,4 +1,5 @@
 /** Implements `coordinator certs revoke`. */
+import { withNextStep } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
@@ -33,13 +34,13 @@ export async function certsRevokeHandler(
   );
   const outcome = await runChange(context, change, { dryRun, yes });
   const {
-    plan: { name, serials, restarts },
+    plan: { name, serials, restarts, removesUser },
     steps,
     notes,
   } = outcome;
   const document = { kind: 'CertsRevoke', names: operator ? [] : [name], operator, serials, dryRun, steps };
   if (dryRun) return plannedView(document, outcome.observed.connections.failures, notes);
-  const { missed, pending } = resultOfChange(outcome);
+  const { missed, pending, isUserLeft } = resultOfChange(outcome);
   const restart =
     restarts.length === 0
       ? { restarted: [], pending: [] }
@@ -51,6 +52,9 @@ export async function certsRevokeHandler(
     table: `revoked: ${operator ? "the operator's previous certificates" : subject}`,
     exit: unreachable.length === 0 ? 'ok' : 'degraded',
     notes: [
+      ...(removesUser && !isUserLeft
+        ? [`the etcd user that certs client created for ${name} is deleted`]
+        : []),
       ...failedAgentNotes(unreachable, 'does not enforce the revocation yet'),
       ...(unreachable.length === 0
         ? []
@@ -68,7 +72,11 @@ export async function certsRevokeHandler(
         : []),
     ],
   };
-  return withRevocationRestart(view, restart);
+  const retry = `${coordinator()} certs revoke ${name}`;
+  const unmet = isUserLeft
+    ? [withNextStep(`etcd is unreachable, so the user ${name} still exists`, retry)]
+    : [];
+  return withRevocationRestart(withUnmet(view, unmet), restart);
 }
 
 async function revokeNode(

@@ -6,7 +6,8 @@ import {
   type EtcdVersion,
   featuresOf,
 } from '@etcd-agent/etcd';
-import { refusalAdvice } from '../../../base/advice/refusals.js';
+import { changeThenApplyAdvice, refusalAdvice } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
 import type { Topology } from '../../../store/topology/read.js';
 
 /** A cluster's authentication settings. `users` is undefined if the user list could not be read due to quorum loss. */
@@ -41,6 +42,8 @@ function rolesByUser(users: AuthSettings['users']): Map<string, string> {
 export interface AuthRisk {
   /** Set if the risk is so serious that authentication must not be enabled. */
   readonly isFatal?: true;
+  /** Set if every client can avoid authentication. */
+  readonly isBypass?: true;
   readonly why: string;
   readonly next: string;
 }
@@ -69,6 +72,7 @@ export function authRisks(versions: readonly EtcdVersion[], { etcd, pkiSettings 
     }
     if (servesV2Api(version, etcd.options?.ETCD_ENABLE_V2))
       risks.push({
+        isBypass: true,
         why: `etcd ${text} serves the v2 API, which authentication does not cover`,
         next: 'run etcd 3.4 or later, without ETCD_ENABLE_V2 in etcd.options',
       });
@@ -79,6 +83,26 @@ export function authRisks(versions: readonly EtcdVersion[], { etcd, pkiSettings 
       next: 'make sure that no CA under the same root issues third-party certificates whose common name is an etcd user name, or give etcd its own root CA',
     });
   return risks;
+}
+
+/** Throws Failure if `authentication: true` could not protect a new cluster. Otherwise, returns the remaining risks. */
+export function checkFirstAuthentication(
+  topology: AuthTopology & Pick<Topology, 'authentication'>,
+  version: EtcdVersion | undefined,
+): AuthRisk[] {
+  if (topology.authentication !== true || version === undefined) return [];
+  const risks = authRisks([version], topology);
+  const unsafe = risks.find(({ isFatal, isBypass }) => isFatal ?? isBypass);
+  if (unsafe === undefined) return risks;
+  throw new Failure({
+    exit: 'refused',
+    what: `the topology sets authentication: true, but ${unsafe.why}`,
+    next: changeThenApplyAdvice(
+      unsafe.isFatal
+        ? `use etcd ${authFixedIn(version)} or later, or set authentication: false`
+        : 'set enable-v2: false in etcd.options, or set authentication: false',
+    ),
+  });
 }
 
 export function authDivergenceWarning({ text }: EtcdVersion): string {

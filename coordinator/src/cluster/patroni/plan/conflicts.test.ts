@@ -1,8 +1,9 @@
 /** The expected conflicts are those that Patroni's own etcd client shows against these etcd releases. */
+import type { RunningPatroni } from '@etcd-agent/etcd';
 import { expect, test } from 'vitest';
 import { etcdOf, patroniOf } from '../../../testing/patroni.js';
 import { findConflictsOfChange, findPatroniConflicts, guardPatroniConflicts } from './conflicts.js';
-import type { EtcdSetup, RunningPatroni } from './facts.js';
+import type { EtcdSetup } from './facts.js';
 
 const enabled = { authentication: 'enabled' } as const;
 const anonymous = { ...enabled, gatewayHasIdentity: false };

@@ -1,7 +1,7 @@
 /** Evaluates the table of known conflicts for a cluster, or for a change to it. */
+import type { PatroniMember, PatroniSearch, RunningPatroni } from '@etcd-agent/etcd';
 import { rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import { type Override, refuseHarm, type Warning, warning } from '../../../base/advice/warning.js';
-import type { PatroniMember, PatroniSearch, RunningPatroni } from './facts.js';
 import { type EtcdChange, type KnownConflict, knownConflicts } from './known-conflicts.js';
 import { patronictlHint, runsPatronictl, summarizeClusters, withPatronictlHint } from './patronictl.js';
 
@@ -59,17 +59,19 @@ export function disconnectOverride(isGiven: boolean, effect: string): Override {
  * Refuses a change that a conflict blocks, with every step in order. Otherwise, returns one warning for each conflict.
  *
  * @param disconnectClients the value of `--disconnect-clients`, or `emergency` for a repair, which is never refused
+ * @param hints shell comments that precede the steps
  */
 export function guardPatroniConflicts(
   conflicts: readonly PatroniConflict[],
   disconnectClients: boolean | 'emergency',
+  hints: readonly string[] = [],
 ): Warning[] {
   if (disconnectClients !== 'emergency' && conflicts.some(({ severity }) => severity === 'blocks'))
     refuseHarm(
       {
         what: 'this change can demote a PostgreSQL primary, or keep Patroni from starting',
         where: conflicts.map(({ message }) => message),
-        next: withPatronictlHint(stepsAroundChange(conflicts)).join('\n'),
+        next: [...hints, ...stepsAroundChange(conflicts)].join('\n'),
       },
       disconnectOverride(disconnectClients, 'accepts that risk'),
     );
@@ -83,19 +85,19 @@ export function guardPatroniConflicts(
 }
 
 /** patronictl fails to pause or resume a cluster twice, so the conflicts that last until after the change share a pause. */
-function stepsAroundChange(conflicts: readonly PatroniConflict[]): string[] {
+export function stepsAroundChange(conflicts: readonly PatroniConflict[]): string[] {
   const separate = conflicts.filter(({ after }) => after.length === 0);
   const lasting = conflicts.filter(({ after }) => after.length > 0);
   // Nothing in etcd shows that use_proxies is set, so only the operator can confirm it.
   const needsOverride = conflicts.some(
     ({ id, severity }) => id === 'memberListWithoutLogin' && severity === 'blocks',
   );
-  return [
+  return withPatronictlHint([
     ...separate.flatMap(({ before }) => before),
     ...new Set(lasting.flatMap(({ before }) => before)),
     `${rerunCommandWithoutDryRun()}${needsOverride ? ' --disconnect-clients' : ''}`,
     ...stepsAfterChange(conflicts),
-  ];
+  ]);
 }
 
 /** Keeps the last of equal steps, so that a cluster resumes after all its other steps. */
@@ -117,7 +119,7 @@ export function describeConflict({
   );
 }
 
-function describeCluster({ prefix, members }: RunningPatroni): string {
+export function describeCluster({ prefix, members }: RunningPatroni): string {
   const names = members.map(({ name, version }) => `${name} ${version ?? 'of unknown version'}`);
   return `Patroni cluster ${prefix} (${names.join(', ')})`;
 }

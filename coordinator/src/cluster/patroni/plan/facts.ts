@@ -1,36 +1,7 @@
 /** The facts from which conflicts between Patroni and etcd are derived. */
-import type { EtcdVersion } from '@etcd-agent/etcd';
+import type { EtcdVersion, PatroniSearch } from '@etcd-agent/etcd';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import type { Topology } from '../../../store/topology/read.js';
-
-export interface PatroniMember {
-  readonly name: string;
-  readonly version: string | null;
-  /** The addresses or DNS names of its PostgreSQL server and its REST API. */
-  readonly hosts: readonly string[];
-}
-
-/** A Patroni cluster with at least one running member. */
-export interface RunningPatroni {
-  /** The printable prefix of its keys, such as `/service/db/`. */
-  readonly prefix: string;
-  readonly members: readonly PatroniMember[];
-  /** The name of the member that holds the leader lock. */
-  readonly primary: string | null;
-  readonly ttlSeconds: number;
-  readonly loopWaitSeconds: number;
-  readonly retryTimeoutSeconds: number;
-  readonly isPaused: boolean;
-  readonly hasFailsafeMode: boolean;
-}
-
-export interface PatroniSearch {
-  readonly clusters: readonly RunningPatroni[];
-  /** The lease of each member's printable key. A restart of Patroni changes it. */
-  readonly leases?: ReadonlyMap<string, string>;
-  /** Why `clusters` may be incomplete. */
-  readonly problem: string | null;
-}
 
 /** The properties of an etcd cluster that affect Patroni. */
 export interface EtcdSetup {

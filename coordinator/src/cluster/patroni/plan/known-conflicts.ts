@@ -1,12 +1,17 @@
 /** The known conflicts between Patroni and etcd. docs/guides/patroni.md lists them too. */
 import {
   abortsRequestsOnShutdown,
+  fixedPatroniReleases,
   isAtLeast,
   memberListAccess,
-  minorOf,
+  type PatroniMember,
   parseEtcdVersion,
+  predatesPatroniFixes,
+  type RunningPatroni,
+  recommendedPatroniReleases,
+  renewalRequiresLogin,
 } from '@etcd-agent/etcd';
-import type { EtcdSetup, PatroniMember, RunningPatroni } from './facts.js';
+import type { EtcdSetup } from './facts.js';
 import { patronictlCommands, summarizeClusters } from './patronictl.js';
 
 /** Without a change, `before` and `after` are equal. */
@@ -20,6 +25,8 @@ export interface EtcdChange {
   readonly mayAddUser?: boolean;
   /** Whether a client that works now may need another certificate, or its first one. */
   readonly changesClientTrust?: boolean;
+  /** The key prefixes of a user whose password changes. */
+  readonly changesPasswordOf?: readonly string[];
 }
 
 export interface KnownConflict {
@@ -40,19 +47,6 @@ export interface KnownConflict {
   after?(clusters: readonly RunningPatroni[], change: EtcdChange): string[];
 }
 
-/** These releases log in before they list members or renew a lease, and parse the errors of etcd 3.6. */
-const fixedReleases = '3.3.9, 4.0.8 or 4.1.1';
-
-/** These releases also retry a renewal that etcd answers with "not a primary lessor" during a leader change. */
-const recommendedReleases = '3.3.10, 4.0.9, 4.1.3 or later';
-
-function predatesFixes({ version }: PatroniMember): boolean {
-  const parsed = parseEtcdVersion(version ?? '');
-  if (parsed === undefined) return true;
-  if (parsed.major < 4) return !isAtLeast(parsed, '3.3.9');
-  return !isAtLeast(parsed, minorOf(parsed) === '4.0' ? '4.0.8' : '4.1.1');
-}
-
 /** Returns false if the version is unknown. */
 function isOlderThan({ version }: PatroniMember, release: `${number}.${number}.${number}`): boolean {
   const parsed = parseEtcdVersion(version ?? '');
@@ -70,9 +64,9 @@ export const knownConflicts = {
     severity: 'warning',
     needsPause: () => true,
     source: 'https://github.com/patroni/patroni/pull/3580',
-    affects: predatesFixes,
-    applies: (change) => enablesAuthentication(change) && requiresLogin(change.after),
-    text: `Patroni before ${fixedReleases} logs in only after a restart, and until then demotes its primary unless it is paused`,
+    affects: predatesPatroniFixes,
+    applies: (change) => enablesAuthentication(change) && renewalRequiresLogin(change.after.versions),
+    text: `Patroni before ${fixedPatroniReleases} logs in only after a restart, and until then demotes its primary unless it is paused`,
     before: (clusters) => [...pause(clusters), onHosts(clusters, setCredentials)],
     after: (clusters) => [
       onHosts(
@@ -87,7 +81,8 @@ export const knownConflicts = {
     needsPause: () => true,
     source: 'https://github.com/patroni/patroni/issues/2686',
     applies: (change, { members }) =>
-      enablesAuthentication(change) && (!requiresLogin(change.after) || !members.some(predatesFixes)),
+      enablesAuthentication(change) &&
+      (!renewalRequiresLogin(change.after.versions) || !members.some(predatesPatroniFixes)),
     text: 'Patroni demotes its primary unless it is paused or has the password of a user that may write its keys, which cannot be checked from here',
     before: (clusters) => [
       ...pause(clusters),
@@ -107,14 +102,27 @@ export const knownConflicts = {
     ],
     after: (clusters) => [onHosts(clusters, 'systemctl restart patroni'), ...resume(clusters)],
   },
+  changedPassword: {
+    severity: 'warning',
+    needsPause: () => true,
+    source: 'docs/guides/authentication.md',
+    applies: ({ changesPasswordOf = [] }, { prefix }) =>
+      changesPasswordOf.some((granted) => prefix.startsWith(granted)),
+    text: 'its current password stops working, so Patroni demotes its primary unless it is paused',
+    before: (clusters) => pause(clusters),
+    after: (clusters) => [
+      onHosts(clusters, `${setCredentials}, then: systemctl restart patroni`),
+      ...resume(clusters),
+    ],
+  },
   memberListWithoutLogin: {
     severity: 'warning',
     blocksIfNew: true,
     source: 'https://github.com/patroni/patroni/issues/3573',
-    affects: predatesFixes,
+    affects: predatesPatroniFixes,
     applies: ({ after }) =>
-      after.authentication === 'enabled' && requiresLogin(after) && !after.gatewayHasIdentity,
-    text: `Patroni before ${fixedReleases} cannot list etcd's members without use_proxies, so it cannot start again and may demote its primary when a member restarts`,
+      after.authentication === 'enabled' && renewalRequiresLogin(after.versions) && !after.gatewayHasIdentity,
+    text: `Patroni before ${fixedPatroniReleases} cannot list etcd's members without use_proxies, so it cannot start again and may demote its primary when a member restarts`,
     before: (clusters) => [
       ...pause(clusters),
       onHosts(
@@ -128,10 +136,10 @@ export const knownConflicts = {
     severity: 'warning',
     needsPause: ({ stopsMembers = false }) => stopsMembers,
     source: 'https://github.com/patroni/patroni/pull/3580',
-    affects: predatesFixes,
+    affects: predatesPatroniFixes,
     // Another member does not know a token that predates its restart, or that was last used there five minutes ago.
-    applies: ({ after }) => after.authentication === 'enabled' && requiresLogin(after),
-    text: `with authentication on this etcd release, an unpaused Patroni can demote its primary whenever its etcd member stops or fails; upgrade it to ${recommendedReleases}`,
+    applies: ({ after }) => after.authentication === 'enabled' && renewalRequiresLogin(after.versions),
+    text: `with authentication on this etcd release, an unpaused Patroni can demote its primary whenever its etcd member stops or fails; upgrade it to ${recommendedPatroniReleases}`,
     before: (clusters, { stopsMembers }) => (stopsMembers ? pause(clusters) : []),
     after: (clusters, { stopsMembers }) =>
       stopsMembers ? patronictlCommands('resume --wait', prefixesOf(clusters)) : [],
@@ -148,13 +156,13 @@ export const knownConflicts = {
   loginWhileDisabled: {
     severity: 'warning',
     source: 'https://github.com/patroni/patroni/issues/3525',
-    affects: predatesFixes,
+    affects: predatesPatroniFixes,
     // Without users, Patroni rarely has a password. That is worth a warning only when the conflict is new.
     applies: ({ before, after }) =>
       hasNewErrorFormat(after) &&
       (after.authentication === 'disabled' ||
         (after.authentication === 'unused' && !hasNewErrorFormat(before))),
-    text: `if Patroni before ${fixedReleases} has an etcd password, which cannot be checked from here, it cannot start again without authentication on etcd 3.6 or later, or on Debian's 3.5`,
+    text: `if Patroni before ${fixedPatroniReleases} has an etcd password, which cannot be checked from here, it cannot start again without authentication on etcd 3.6 or later, or on Debian's 3.5`,
     before: () => [],
     after: (clusters) => [
       onHosts(
@@ -169,7 +177,7 @@ export const knownConflicts = {
     source: 'https://github.com/patroni/patroni/pull/2911',
     affects: (member) => isOlderThan(member, '3.2.0'),
     applies: ({ after }) => after.authentication === 'enabled' && after.usesJwt,
-    text: `with JWT tokens, an unpaused Patroni before 3.2.0 demotes its primary when any etcd user or role changes; upgrade it to ${recommendedReleases}`,
+    text: `with JWT tokens, an unpaused Patroni before 3.2.0 demotes its primary when any etcd user or role changes; upgrade it to ${recommendedPatroniReleases}`,
     before: (clusters, { mayAddUser }) => (mayAddUser ? pause(clusters) : []),
     after: (clusters, { mayAddUser }) =>
       mayAddUser ? patronictlCommands('resume --wait', prefixesOf(clusters)) : [],
@@ -205,10 +213,10 @@ export const knownConflicts = {
     severity: 'note',
     blocksIfNew: true,
     source: 'https://github.com/patroni/patroni/issues/3572',
-    affects: (member) => predatesFixes(member) && !lacksFailsafe(member),
+    affects: (member) => predatesPatroniFixes(member) && !lacksFailsafe(member),
     applies: ({ after }, { hasFailsafeMode, retryTimeoutSeconds }) =>
       hasFailsafeMode && hasNewErrorFormat(after) && retryTimeoutSeconds > retrySecondsMax(after),
-    text: `with this long a retry_timeout, Patroni before ${fixedReleases} demotes its primary despite failsafe_mode when etcd loses its quorum; upgrade it to ${recommendedReleases}, or lower the timeout`,
+    text: `with this long a retry_timeout, Patroni before ${fixedPatroniReleases} demotes its primary despite failsafe_mode when etcd loses its quorum; upgrade it to ${recommendedPatroniReleases}, or lower the timeout`,
     before: (clusters, { after }) => editConfig(clusters, `--set retry_timeout=${retrySecondsMax(after)}`),
   },
   paused: {
@@ -228,7 +236,9 @@ export const knownConflicts = {
       const outdated = clusters.filter(({ members }) => members.some(lacksFailsafe));
       const disabled = clusters.filter(({ hasFailsafeMode }) => !hasFailsafeMode);
       return [
-        ...(outdated.length > 0 ? [onHosts(outdated, `upgrade Patroni to ${recommendedReleases}`)] : []),
+        ...(outdated.length > 0
+          ? [onHosts(outdated, `upgrade Patroni to ${recommendedPatroniReleases}`)]
+          : []),
         ...editConfig(disabled, '--set failsafe_mode=true'),
       ];
     },
@@ -237,11 +247,6 @@ export const knownConflicts = {
 
 function enablesAuthentication({ before, after }: EtcdChange): boolean {
   return after.authentication === 'enabled' && before.authentication !== 'enabled';
-}
-
-/** The releases that require a login for the member list also require it for a lease renewal. */
-function requiresLogin({ versions }: EtcdSetup): boolean {
-  return versions.some((version) => memberListAccess(version) !== 'anyone');
 }
 
 /** Debian builds etcd 3.5 with the JSON gateway of 3.6. */

@@ -1,5 +1,7 @@
 /** Builds patronictl commands from the prefix of a cluster's keys. */
+import { nameSchema } from '@etcd-agent/protocol';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 
 /** Output describes more clusters than this in a summary. */
 export const listedClustersMax = 3;
@@ -26,6 +28,27 @@ export function parsePatroniPrefix(prefix: string): { namespace: string; scope: 
   const scope = parts.pop() ?? '';
   const namespace = `/${parts.map((part) => `${part}/`).join('')}`;
   return { namespace, scope, ...(group !== undefined && { group }) };
+}
+
+/** The grant of `certs client NAME --for patroni`. */
+export function defaultPatroniPrefix(name: string): string {
+  return `${defaultNamespace}${name}/`;
+}
+
+/** The prefix of all the keys of a scope, which with Citus has several groups. */
+export function scopePrefixOf(prefix: string): string {
+  const { namespace, scope } = parsePatroniPrefix(prefix);
+  return `${namespace}${scope}/`;
+}
+
+/** Returns the commands that give each cluster its certificate and its user. */
+export function patroniClientCommands(prefixes: readonly string[]): string[] {
+  return [...new Set(prefixes.map(scopePrefixOf))].map((prefix) => {
+    const { scope } = parsePatroniPrefix(prefix);
+    const name = nameSchema.safeParse(scope).data ?? 'NAME';
+    const grant = prefix === defaultPatroniPrefix(name) ? '' : ` --prefix ${shellQuote(prefix)}`;
+    return `${coordinator()} certs client ${name} --for patroni${grant} > ${name}.yml`;
+  });
 }
 
 /** `options` follow the cluster's name. */

@@ -35,6 +35,8 @@ export const coordinatorProblemIds = [
   'caRotation',
   'certificateExpiring',
   'authChanged',
+  'authDisabled',
+  'patroniOutdated',
   'snapshotsOverdue',
   'snapshotPending',
   'uploadsFailing',

@@ -8,6 +8,7 @@ import { type ClusterSummary, namesOf } from '../cluster-summary.js';
 import { certificateExitCode, certificateWarnings, renewalCommands } from '../security/certificates.js';
 import { caRotationText } from '../security/rotation.js';
 import { advisedActions, coordinatorAction } from './actions.js';
+import { findApplicationProblems } from './applications.js';
 import { outageConsequence, outageSeverity } from './outage.js';
 import type { ClusterProblem } from './problem-ids.js';
 
@@ -57,7 +58,12 @@ export function findTlsFailures(summary: ClusterSummary): ClusterProblem[] {
 }
 
 export function findSecurityProblems(summary: ClusterSummary): ClusterProblem[] {
-  return [...findAuthDrift(summary), ...findCaRotation(summary), ...findExpiringCertificates(summary)];
+  return [
+    ...findAuthDrift(summary),
+    ...findApplicationProblems(summary),
+    ...findCaRotation(summary),
+    ...findExpiringCertificates(summary),
+  ];
 }
 
 function findAuthDrift({ facts: { authDrift } }: ClusterSummary): ClusterProblem[] {

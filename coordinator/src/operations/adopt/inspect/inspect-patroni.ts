@@ -1,7 +1,5 @@
 /** Finds the Patroni clusters in an etcd that is not managed yet. */
-import { LiveKeyReader } from '../../../cluster/members/live-key-reader.js';
-import { findPatroniClusters } from '../../../cluster/patroni/find-patroni.js';
-import type { PatroniSearch } from '../../../cluster/patroni/plan/facts.js';
+import { findPatroniClusters, LeasedKeyReader, type PatroniSearch } from '@etcd-agent/etcd';
 import { openForeignClient } from '../connect/client.js';
 import type { ForeignConnection } from '../connect/connection.js';
 import type { ClusterFacts } from './plan/facts.js';
@@ -16,7 +14,7 @@ export async function searchForeignPatroni(
   );
   const reader =
     voter === undefined
-      ? LiveKeyReader.withoutQuorum()
-      : LiveKeyReader.over(openForeignClient(voter.url, connection, timeoutMs));
+      ? new LeasedKeyReader(undefined)
+      : new LeasedKeyReader(openForeignClient(voter.url, connection, timeoutMs));
   return findPatroniClusters(reader).finally(() => reader.close());
 }

@@ -1,12 +1,13 @@
 /** Moves the data of another cluster into this one: a snapshot of the source, an ordinary restore and a comparison. */
 
+import type { PatroniSearch } from '@etcd-agent/etcd';
 import { systemClock, type UnnamedFile } from '@etcd-agent/platform';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { durationText } from '../../../base/durations.js';
 import { authenticationOf } from '../../../cluster/patroni/observe-patroni.js';
-import { etcdSetupOf, type PatroniSearch } from '../../../cluster/patroni/plan/facts.js';
+import { etcdSetupOf } from '../../../cluster/patroni/plan/facts.js';
 import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { saveMigration } from '../../../store/state/migration-record.js';

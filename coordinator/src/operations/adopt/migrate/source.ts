@@ -3,9 +3,12 @@
 import {
   EtcdError,
   type ForeignEtcdClient,
+  findPatroniClusters,
   type KeyMetadata,
   type KeyRange,
+  LeasedKeyReader,
   type LeaseReader,
+  type PatroniSearch,
   parseEtcdVersion,
   walkKeys,
 } from '@etcd-agent/etcd';
@@ -16,9 +19,6 @@ import { rerunAdvice } from '../../../base/advice/retry.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import { type PhaseReporter, throttleByPercent } from '../../../base/progress.js';
-import { LiveKeyReader } from '../../../cluster/members/live-key-reader.js';
-import { findPatroniClusters } from '../../../cluster/patroni/find-patroni.js';
-import type { PatroniSearch } from '../../../cluster/patroni/plan/facts.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
@@ -103,10 +103,10 @@ export async function observeMigrationSource(
 /** A failed read is part of the result. */
 export function searchSourcePatroni(source: ForeignConnection): Promise<PatroniSearch> {
   return withSource(source, async (client) => {
-    const search = await findPatroniClusters(LiveKeyReader.over(client));
+    const search = await findPatroniClusters(new LeasedKeyReader(client));
     if (search.problem === null) return search;
     const scanned = await findPatroniClusters(
-      LiveKeyReader.over({ ...client, listLeases: () => scanLeasedKeys(client) }),
+      new LeasedKeyReader({ ...client, listLeases: () => scanLeasedKeys(client) }),
     );
     return scanned.problem === null ? scanned : search;
   });

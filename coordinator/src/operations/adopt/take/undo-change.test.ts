@@ -1,7 +1,7 @@
+import * as etcdModule from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { expect, it, vi } from 'vitest';
 import { LiveKeyReader } from '../../../cluster/members/live-key-reader.js';
-import * as findPatroniModule from '../../../cluster/patroni/find-patroni.js';
 import { readStateFiles } from '../../../store/state/state-files.js';
 import { patroniOf } from '../../../testing/patroni.js';
 import { runChange } from '../../runner/run-change.js';
@@ -46,7 +46,7 @@ it('warns that stopping an older etcd can demote a Patroni primary', async () =>
   const world = await adoptionWorld(allNodes);
   vi.spyOn(LiveKeyReader, 'open').mockResolvedValue(LiveKeyReader.withoutQuorum());
   const clusters = [patroniOf(['4.1.6'])];
-  vi.spyOn(findPatroniModule, 'findPatroniClusters').mockResolvedValue({ clusters, problem: null });
+  vi.spyOn(etcdModule, 'findPatroniClusters').mockResolvedValue({ clusters, problem: null });
   const { warnings } = await runChange(world.context, change(world), {
     dryRun: true,
     disconnectClients: true,

@@ -29,7 +29,7 @@ import {
   historyOf,
   withHistory,
 } from '../../../store/state/plan/state-history.js';
-import { certificateListFiles, stateDigest } from '../../../store/state/state-digest.js';
+import { certificateListFiles, stateDigest, userFilePattern } from '../../../store/state/state-digest.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import type { StateFiles } from '../../../store/state/state-encryption.js';
 import { readDigestedFiles, replaceStateFiles } from '../../../store/state/state-files.js';
@@ -257,6 +257,8 @@ function withDerivedVersion(pulled: StateFiles, derived: StateFiles): StateFiles
 
 function refuseDamagedLists(state: StateDir, files: StateFiles): void {
   const lists: readonly string[] = Object.values(certificateListFiles);
-  const damaged = checkRecords(files).filter(({ path }) => lists.includes(path));
+  const damaged = checkRecords(files).filter(
+    ({ path }) => lists.includes(path) || userFilePattern.test(path),
+  );
   if (damaged.length > 0) throw new DamagedStateFailure(state.path, damaged);
 }

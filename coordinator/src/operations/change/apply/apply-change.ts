@@ -68,7 +68,13 @@ import { checkClientTrust, findConflictsOfApply } from './guard-clients.js';
 import { issueHardeningCertificates } from './harden-certificates.js';
 import { monitoringNotes } from './monitoring-notes.js';
 import { observePlaintextClients } from './observe-plaintext.js';
-import type { ApplyFacts, ApplyPlan, ApplyRequest, LiveApplyPlan } from './plan/apply-facts.js';
+import type {
+  ApplyFacts,
+  ApplyPlan,
+  ApplyRequest,
+  AuthenticationPreview,
+  LiveApplyPlan,
+} from './plan/apply-facts.js';
 import { describeApplySteps, planApply } from './plan/plan-apply.js';
 import { plaintextListenerWarnings } from './plan/plan-plaintext.js';
 import { refuseInspectedTopology, refuseTinyQuota } from './plan/refuse-changes.js';
@@ -83,6 +89,7 @@ export interface ApplyObservation extends ApplyFacts {
   readonly endpointUsers?: EndpointUsers | undefined;
   /** Messages listing the new endpoints and the clients that still use the old ones. */
   readonly clientNotes: readonly string[];
+  readonly authentication?: AuthenticationPreview | undefined;
   readonly uploads?: SecretObservation<UploadConfig> | undefined;
   readonly webhook?: SecretObservation<WebhookConfig> | undefined;
 }
@@ -399,11 +406,11 @@ async function observeApply(
 }
 
 function confirmationOf(
-  { restarts, removeFirst, removeLast, voters, hardening }: LiveApplyPlan,
+  { restarts, removeFirst, removeLast, voters, hardening, authentication }: LiveApplyPlan,
   cluster: string,
 ): Confirmation | undefined {
-  if (restarts.length + removeFirst.length + removeLast.length === 0 && hardening === undefined)
-    return undefined;
+  const changesAccess = hardening !== undefined || authentication?.kind === 'planned';
+  if (restarts.length + removeFirst.length + removeLast.length === 0 && !changesAccess) return undefined;
   const outage = restarts.length === 0 ? '' : downtimeWarning({ length: voters.before - removeFirst.length });
   return { question: `${outage}Apply these changes to ${cluster}?` };
 }

@@ -8,7 +8,7 @@ import { describeRevocationRestart } from '../../../cluster/specs/plan/pending-r
 import { formatDifference } from '../../../store/topology/changes/differences.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import type { ParsedTopology, Topology } from '../../../store/topology/read.js';
-import type { ApplyPlan, ApplyRequest } from '../../change/apply/plan/apply-facts.js';
+import type { ApplyPlan, ApplyRequest, AuthenticationPreview } from '../../change/apply/plan/apply-facts.js';
 import { describeApplySteps } from '../../change/apply/plan/plan-apply.js';
 import {
   describeUpgradeStep,
@@ -59,11 +59,12 @@ export interface ConvergeFacts {
   /** If true, etcd is upgraded before the settings change instead of afterward. */
   readonly isUpgradeFirst?: boolean;
   readonly additions?: PlannedApply | undefined;
+  readonly authentication?: AuthenticationPreview | undefined;
   /** Whether an interrupted bootstrap must finish even though no node is waiting to join. */
   readonly resumesBootstrap?: boolean;
   /** The members that are removed after the new nodes have joined. */
   readonly leaving?: readonly string[];
-  /** Why each node in the file that gets no member is skipped. */
+  /** Why each part of the file that stays without effect is skipped. */
   readonly skipped?: readonly string[];
   readonly warnings: readonly string[];
 }
@@ -74,6 +75,7 @@ export type ConvergeStage = ChangeStage & {
 } & (
     | { readonly name: 'init' | 'update-agents' | 'replace' | 'upgrade' | 'install' | 'bootstrap' }
     | { readonly name: 'backup-key'; readonly recoveryFile: string }
+    | { readonly name: 'authentication'; readonly enabled: boolean }
     | { readonly name: 'readdress'; readonly isResumed: boolean }
     | { readonly name: 'apply' | 'add-nodes'; readonly apply: PlannedApply }
   );
@@ -99,6 +101,12 @@ export function planConvergeStages(facts: ConvergeFacts): ConvergePlan {
     const nodes = lost.filter((node) => (facts.lostMembers ?? []).includes(node) === hasMember);
     if (nodes.length > 0) stages.push(replaceStage(desired, nodes, hasMember));
   };
+  const authenticate = (enabled: boolean) => {
+    const { authentication } = facts;
+    if (authentication?.kind !== 'planned' || authentication.enabled !== enabled) return;
+    const { steps } = authentication;
+    stages.push({ name: 'authentication', enabled, nodes: [], steps, effects: steps });
+  };
 
   if (lifecycle === 'noState')
     stages.push({
@@ -116,6 +124,7 @@ export function planConvergeStages(facts: ConvergeFacts): ConvergePlan {
   }
   install('update-agents', false);
   replace(true);
+  authenticate(false);
   const upgrades = upgrade === undefined ? [] : [upgradeStage(upgrade)];
   if (facts.isUpgradeFirst === true) stages.push(...upgrades);
   if (settings !== undefined) stages.push(buildApplyStage('apply', settings));
@@ -126,6 +135,7 @@ export function planConvergeStages(facts: ConvergeFacts): ConvergePlan {
   replace(false);
   install('install', true);
   if (joining.length > 0 || facts.resumesBootstrap === true) stages.push(bootstrapStage(facts));
+  authenticate(true);
 
   const restarted = stages.find(({ name, nodes }) => ['apply', 'upgrade'].includes(name) && nodes.length > 0);
   const outage = restarted === undefined ? '' : downtimeWarning({ length: membersDuringRestarts(facts) });
@@ -235,6 +245,7 @@ function bootstrapStage({ target, desired, lifecycle, joining, leaving = [] }: C
     steps: [
       ...(joining.length === 0 ? [] : join),
       'wait until every member is healthy',
+      ...(lifecycle !== 'running' && target.authentication === true ? ['enable authentication'] : []),
       ...leaving.map((node) => `remove ${node} from the cluster and revoke its certificates (irreversible)`),
       ...describeRevocationRestart(leaving.length === 0 ? [] : ['the remaining members']),
     ],

@@ -1,10 +1,9 @@
-import { EtcdError } from '@etcd-agent/etcd';
+import { EtcdError, type RunningPatroni } from '@etcd-agent/etcd';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { setCommandArgs } from '../../../base/advice/suggested-commands.js';
 import { silentContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import * as observePatroniModule from '../../../cluster/patroni/observe-patroni.js';
-import type { RunningPatroni } from '../../../cluster/patroni/plan/facts.js';
 import { certifiedCluster } from '../../../testing/certified-cluster.js';
 import { FakeKeyspace } from '../../../testing/fake-keyspace.js';
 import type { TakenSnapshot } from '../../backup/snapshots/take-snapshot.js';

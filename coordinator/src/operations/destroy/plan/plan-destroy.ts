@@ -1,9 +1,9 @@
 /** Decides which hosts `coordinator destroy` changes, leaves alone or misses. */
 
+import type { PatroniSearch } from '@etcd-agent/etcd';
 import { rerunCommand } from '../../../base/advice/suggested-commands.js';
 import { refuseHarm, type Warning, warning } from '../../../base/advice/warning.js';
 import { disconnectOverride } from '../../../cluster/patroni/plan/conflicts.js';
-import type { PatroniSearch } from '../../../cluster/patroni/plan/facts.js';
 import type { Destruction, NodeOutcome } from '../../../store/state/destruction.js';
 
 export interface DestroyNodeFacts {

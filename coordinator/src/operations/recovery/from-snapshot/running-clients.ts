@@ -1,5 +1,5 @@
 /** Finds the clients that must be stopped before the data goes back in time. */
-import { canBeLockKey, decodeLatin1, type KeyValue, kubernetes, patroniPrefix } from '@etcd-agent/etcd';
+import { canBeLockKey, decodeLatin1, kubernetes, patroniPrefix } from '@etcd-agent/etcd';
 import type { Progress } from '../../../base/progress.js';
 import type { ControllerLeaseWatch } from '../../../cluster/members/controller-lease.js';
 import { etcdNetwork } from '../../../cluster/members/etcd-network.js';
@@ -37,7 +37,7 @@ export async function observeRunningClients(
 
 /** A running API server has a leased key, which reveals a custom root without a scan of all keys. */
 async function isControllerManagerRunning(
-  live: LiveKeyReader<KeyValue>,
+  live: LiveKeyReader,
   leasedKeys: readonly string[],
   progress: Progress,
   controllerLease: ControllerLeaseWatch,

@@ -201,6 +201,7 @@ export class FakeCluster {
       },
       isOn: async () => this.isAuthEnabled,
       users: async () => [],
+      roles: async () => [],
       needsPasswords: () => false,
     };
   }

@@ -5,10 +5,10 @@
  * at its next start. Only an endpoint that is older than the Patroni process is therefore safe. A process is identified
  * by its lease. Other clients, such as kube-apiserver, connect to every endpoint that they know.
  */
+import type { PatroniSearch, RunningPatroni } from '@etcd-agent/etcd';
 import { rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
 import { refuseHarm, type Warning, warning } from '../../../base/advice/warning.js';
 import { disconnectOverride } from '../../../cluster/patroni/plan/conflicts.js';
-import type { PatroniSearch, RunningPatroni } from '../../../cluster/patroni/plan/facts.js';
 import { patroniHostsSetting } from '../../../cluster/patroni/plan/hosts-setting.js';
 import { onHosts, pause, resume } from '../../../cluster/patroni/plan/known-conflicts.js';
 import { summarizeClusters, withPatronictlHint } from '../../../cluster/patroni/plan/patronictl.js';

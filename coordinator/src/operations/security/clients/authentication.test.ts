@@ -14,6 +14,7 @@ async function setUp(enabled = false) {
   const client = {
     isOn: async () => etcd.enabled,
     users: async () => [],
+    roles: async () => [],
     needsPasswords: () => false,
     async addRoot() {
       etcd.hasRoot = true;

@@ -6,20 +6,28 @@ import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import { confirmAuth, readAuthRecord } from '../../../cluster/auth/auth-drift.js';
 import { readAuthState, withAuthClient } from '../../../cluster/auth/auth-state.js';
 import { ensureEtcdLogin } from '../../../cluster/auth/etcd-login.js';
+import { readMemberNames } from '../../../cluster/auth/managed-users.js';
 import { combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
+import { observeMembers } from '../../../cluster/members/observe-members.js';
 import { observePatroni } from '../../../cluster/patroni/observe-patroni.js';
+import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
+import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { type MaintenanceContext, openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
-import { readIssuedCertificates, validCertificates } from '../../../store/ca/ledger/issued-certificates.js';
+import { applicationUserPath } from '../../../store/ca/application-users.js';
+import { readAdminCredentials } from '../../../store/ca/authority.js';
+import type { ClusterRecord } from '../../../store/state/records.js';
+import { withAuthentication } from '../../../store/topology/changes/edit.js';
 import { listConnectedClients } from '../../rolling/connected-clients.js';
 import type { Change, ResourceScope } from '../../runner/change.js';
-import { applicationsNeedingUsers } from './plan/access.js';
+import { readClientApplications, syncManagedUsers, syncUsers } from './application-users.js';
 import {
   type AuthFacts,
   type AuthPlan,
   type AuthStep,
-  authStepDescriptions,
+  describeAuthPlan,
+  describeAuthStep,
   planAuthDisable,
   planAuthEnable,
 } from './plan/plan-auth.js';
@@ -48,18 +56,15 @@ export function authChange(
       return { ...observed, patroni, agents, links };
     },
     plan: (observed) => (enabled ? planAuthEnable(observed, disconnectClients) : planAuthDisable(observed)),
-    outline({ steps }, { maintenance, access }) {
-      const { name } = maintenance.cluster.topology;
-      const question = enabled
-        ? `Enable authentication on ${name}?`
-        : `Allow every client with a certificate for ${name} to read and write all keys?`;
+    outline(plan, { maintenance, access }) {
+      const question = authQuestion(plan, enabled, maintenance.cluster.topology.name);
       return {
-        steps: steps.map((step) => authStepDescriptions[step]),
+        steps: describeAuthPlan(plan),
         confirmation: access.enabled === enabled ? undefined : { question },
       };
     },
     rehearse: ({ warnings }) => (warnings.length === 0 ? undefined : Promise.resolve(warnings)),
-    async execute({ steps }, { maintenance, links = [] }, operation) {
+    async execute({ users, steps }, { maintenance, links = [] }, operation) {
       const { state, topology } = maintenance.cluster;
       const actions: Record<AuthStep, () => Promise<void>> = {
         async addRoot() {
@@ -69,28 +74,62 @@ export function authChange(
         // Read the credentials again, because the previous step may have added the login.
         enable: async () => enableOrRollBack(await openMaintenanceContext(stateDir)),
         disable: () => withAuthClient(maintenance, (access) => access.disable()),
-        confirm: () => confirmAuth(state, enabled),
+        confirm: () => recordSetting(maintenance.cluster, enabled),
       };
-      for (const step of steps) await operation.step(authStepDescriptions[step], actions[step]);
+      if (users !== undefined)
+        await operation.step("update the applications' users", () =>
+          withAuthClient(maintenance, (access) => syncUsers(access, state, users)),
+        );
+      for (const step of steps) await operation.step(describeAuthStep(step), actions[step]);
     },
   };
+}
+
+function authQuestion({ hostSteps }: AuthPlan, enabled: boolean, name: string): string {
+  if (!enabled) return `Allow every client with a certificate for ${name} to read and write all keys?`;
+  return hostSteps === undefined ? `Enable authentication on ${name}?` : `Create these users on ${name}?`;
+}
+
+export const passwordsPendingText =
+  'the users exist, but authentication stays disabled until the applications have their passwords';
+
+/** For 0.6.0: it rejects the key, so a topology that lacks it does not get it. */
+async function recordSetting({ state, topology }: Cluster, enabled: boolean): Promise<void> {
+  await confirmAuth(state, enabled);
+  if (topology.authentication === !enabled)
+    await state.write(withAuthentication((await state.text('cluster.yaml'))!, enabled), 'cluster.yaml');
 }
 
 export async function observeAuth(stateDir: string): Promise<ObservedAuth> {
   const maintenance = await openMaintenanceContext(stateDir);
   const { state, topology } = maintenance.cluster;
   const members = await maintenance.observe();
+  const access = await withAuthClient({ ...maintenance, observe: async () => members }, readAuthState);
+  const recorded = await readAuthRecord(state);
   return {
     maintenance,
     topology,
     members,
-    access: await withAuthClient({ ...maintenance, observe: async () => members }, readAuthState),
-    applications: applicationsNeedingUsers(
-      validCertificates(await readIssuedCertificates(state), new Date()),
-      topology.etcd.clientCertificates,
-    ),
-    unconfirmed: (await readAuthRecord(state))?.unconfirmed === true,
+    access,
+    applications: await readClientApplications(maintenance.cluster),
+    memberNames: await readMemberNames(maintenance.cluster),
+    unconfirmed: recorded?.unconfirmed === true,
+    isUnrecorded: [recorded?.enabled ?? false, topology.authentication].includes(!access.enabled),
+    userFile: (name) => state.file(applicationUserPath(name)),
   };
+}
+
+/** The last part of a bootstrap. It has no guards and no rollback, because no application can use the cluster yet. */
+export async function enableFirstAuthentication(cluster: Cluster, record: ClusterRecord): Promise<void> {
+  const credentials = await readAdminCredentials(cluster.state);
+  const observe = () => observeMembers(desiredNodes(cluster.nodeAddresses, record), credentials, Infinity);
+  await withAuthClient({ observe, credentials, record }, async (access) => {
+    await access.addRoot();
+    await access.enable();
+    // A reset has discarded them.
+    await syncManagedUsers(access, cluster);
+  });
+  await confirmAuth(cluster.state, true);
 }
 
 async function observeAgents(scope: ResourceScope, { cluster, nodeAddresses }: MaintenanceContext) {

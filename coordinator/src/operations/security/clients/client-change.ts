@@ -12,7 +12,7 @@ import { FileError, linuxFiles } from '@etcd-agent/platform';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { readInputText } from '../../../base/input-file.js';
-import { tryReadAuthState } from '../../../cluster/auth/auth-state.js';
+import { describeGrant } from '../../../cluster/auth/plan/users.js';
 import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
@@ -29,34 +29,67 @@ import { readAuthority } from '../../../store/ca/signing-authority.js';
 import type { AuditedSteps, Change } from '../../runner/change.js';
 import { rehearseCredentialsOnMembers } from '../certificates/rehearse-chains.js';
 import { rehearseClientChain } from '../certificates/rehearse-locally.js';
+import { applyUserPlan, observeUser, type UserResult } from './client-user.js';
+import { type ClientApplication, programOf } from './plan/access.js';
 import {
   type ClientCertificatePlan,
   type ClientCertificateRequest,
   planClientCertificate,
 } from './plan/plan-client.js';
-import { clientTlsFileNames } from './plan/settings.js';
+import { planUser, type UserPlan } from './plan/plan-user.js';
+import { clientTlsFileNames, passwordFileName } from './plan/settings.js';
 
 type Observed = Awaited<ReturnType<typeof observe>>;
+
+interface ClientPlan extends ClientCertificatePlan {
+  readonly application: ClientApplication;
+  readonly user: UserPlan;
+}
 
 export function clientCertificateChange(
   context: CommandContext,
   request: ClientCertificateRequest,
-): Change<Observed, ClientCertificatePlan, IssuedCertificate> {
+): Change<Observed, ClientPlan, IssuedCertificate & UserResult> {
   return {
     action: 'certs client',
     interruptsMembers: false,
     excludesMaintenance: false,
     duringAdoption: 'refused',
     observe: () => observe(context.stateDir, request),
-    plan: (observed) => planClientCertificate(request, observed),
-    outline: ({ key }, { directory }) => ({
+    plan(observed) {
+      const plan = planClientCertificate(request, observed);
+      const application: ClientApplication = {
+        name: request.name,
+        hasCN: plan.hasCN && observed.cluster.topology.etcd.clientCertificates === undefined,
+        program: programOf(request.name, plan.program),
+        keyElsewhere: plan.key === 'elsewhere' || undefined,
+      };
+      return { ...plan, application, user: planUser(application, request, observed.user) };
+    },
+    outline: ({ key, user }, { directory }) => ({
       steps: [
         ...(key === 'generate' ? ['generate a key'] : []),
         `issue a certificate for ${request.name}`,
         `write the files to ${directory}`,
+        ...(user.kind === 'managed'
+          ? [`give the etcd user ${request.name} ${describeGrant(user.grant)}`]
+          : []),
+        ...(request.newPassword ? ['replace its password'] : []),
       ],
     }),
-    execute: (plan, observed, operation) => issue(context, request.name, plan, observed, operation),
+    async execute(plan, observed, operation) {
+      const issued = await issue(context, request.name, plan, observed, operation);
+      const result = await applyUserPlan(plan.application, plan.user, observed, operation);
+      const { password } = result;
+      // Patroni's password is in its printed section.
+      if (password !== undefined && plan.program !== 'patroni')
+        await operation.step('write the password', () =>
+          linuxFiles.writeAtomic(join(observed.directory, passwordFileName), `${password}\n`, {
+            mode: 0o600,
+          }),
+        );
+      return { ...issued, ...result };
+    },
     audit: ({ name, certificate }) => ({ after: { name, serial: readCertificate(certificate).serial } }),
   };
 }
@@ -88,7 +121,7 @@ async function observe(stateDir: string, { name, out, csr: csrFile }: ClientCert
       .filter((each) => each.name === name && each.isAccepted)
       .map(({ certificate }) => readCertificate(certificate).serial),
     blockingRotation: rotation?.stage === 'trusting' ? rotationAdvice(rotation) : undefined,
-    access: await tryReadAuthState(cluster, record),
+    user: await observeUser(cluster, record, own.at(-1)),
   };
 }
 

@@ -21,6 +21,7 @@ import {
   syncRevocations,
 } from '../../../cluster/revocation/revocation.js';
 import { describeRevocationRestart } from '../../../cluster/specs/plan/pending-restart.js';
+import { readApplicationUsers } from '../../../store/ca/application-users.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { readIssuedCertificates } from '../../../store/ca/ledger/issued-certificates.js';
 import {
@@ -37,6 +38,7 @@ import type { StateDir } from '../../../store/state/state-dir.js';
 import type { AuditedSteps, Change, ResourceScope } from '../../runner/change.js';
 import { rehearseCredentialsOnMembers } from '../certificates/rehearse-chains.js';
 import { replaceOperatorKey } from '../certificates/renew-local.js';
+import { revokeUser } from '../clients/application-users.js';
 import { planRevoke, type RevokeFacts, type RevokePlan, type RevokeTarget } from './plan/plan-revoke.js';
 
 interface Observed extends RevokeFacts {
@@ -45,6 +47,8 @@ interface Observed extends RevokeFacts {
 }
 
 interface Revoked {
+  /** True if etcd was unreachable, so that the application's password still works. */
+  readonly isUserLeft: boolean;
   /** The members that still accept the revoked certificates. */
   readonly missed: readonly FailedAgent[];
   /** For a monitor certificate: the members that have a pending restart because they started without lists. */
@@ -69,10 +73,11 @@ export function revokeCertificatesChange(
         ...observed,
         areIgnored: observed.cluster.topology.etcd.clientCertificates === 'ignore',
       }),
-    outline: ({ name, serials, restarts }, { nodes }) => ({
+    outline: ({ name, serials, removesUser, restarts }, { nodes }) => ({
       steps: [
         ...(target.kind === 'operator' ? ['issue a new key and certificate for the operator'] : []),
         ...serials.map((serial) => `revoke certificate ${serial} issued to ${name} (irreversible)`),
+        ...(removesUser ? [`delete the etcd user ${name}, unless it was created by hand`] : []),
         `update the revocation lists on ${nodes.join(', ')}`,
         ...describeRevocationRestart(restarts),
       ],
@@ -83,7 +88,7 @@ export function revokeCertificatesChange(
         question: `Revoke ${serials.length === 1 ? 'this certificate' : 'these certificates'} issued to ${name}?`,
       },
     }),
-    async execute({ serials, isMonitor, restarts }, { cluster, connections }, operation) {
+    async execute({ name, serials, isMonitor, removesUser, restarts }, { cluster, connections }, operation) {
       const { state } = cluster;
       if (target.kind === 'operator') await revokeOperator(cluster, restarts, operation);
       else
@@ -94,12 +99,16 @@ export function revokeCertificatesChange(
       const missed = await operation.step('update the revocation lists', () =>
         (isMonitor ? syncRevocations : enforceRevocations)(state, connections.links),
       );
+      const isUserLeft =
+        removesUser === true &&
+        !(await operation.step('delete the etcd user', () => revokeUser(cluster, name)));
       const responded = await collectAnswers(
         connections.links,
         'whether etcd uses the revocation lists',
         async (link) => isMonitor === true && runsWithoutCrls(link),
       );
       return {
+        isUserLeft,
         missed: [...connections.failures, ...missed],
         pending: responded.filter(({ value }) => value === true).map(({ nodeAddress }) => nodeAddress.name),
       };
@@ -118,6 +127,9 @@ async function observe(scope: ResourceScope, cluster: Cluster, target: RevokeTar
     cluster,
     connections,
     nodes,
+    users: (await readApplicationUsers(state)).flatMap(({ username, password, isRevoked }) =>
+      password !== undefined || isRevoked ? [username] : [],
+    ),
     scheduled: {
       nodes: await nodesWithRevokedConnections(state),
       serials: await serialsWithScheduledRestart(state),

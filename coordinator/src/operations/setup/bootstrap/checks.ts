@@ -1,13 +1,15 @@
 /** Runs the preflight checks and a rehearsal (a trial run of the etcd settings) before any member starts. */
 
+import { parseEtcdVersion } from '@etcd-agent/etcd';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { type Warning, warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { installedEtcdVersions } from '../../../cluster/agents/etcd-versions.js';
 import { requireLogReplaySupport } from '../../../cluster/agents/plan/require-log-replay.js';
+import { checkFirstAuthentication } from '../../../cluster/auth/plan/authentication.js';
 import { evaluatePreflight } from '../../../cluster/preflight/evaluate.js';
-import type { PreflightFinding } from '../../../cluster/preflight/findings.js';
+import { type PreflightFinding, preflightFinding } from '../../../cluster/preflight/findings.js';
 import { runPreflight } from '../../../cluster/preflight/run.js';
 import { readUploadConfig } from '../../../cluster/secrets/configure-uploads.js';
 import { readWebhookConfig, webhookSecret } from '../../../cluster/secrets/configure-webhook.js';
@@ -144,9 +146,16 @@ export class BootstrapChecks {
           ].join('\n'),
         });
       const { etcd } = reports[0]!.facts;
+      const etcdVersion = etcd.kind === 'found' ? etcd.version : '';
+      const risks = isNewCluster(observed)
+        ? checkFirstAuthentication(cluster.topology, parseEtcdVersion(etcdVersion))
+        : [];
       return {
-        warnings: findings.filter(({ result }) => result === 'warn'),
-        etcdVersion: etcd.kind === 'found' ? etcd.version : '',
+        warnings: [
+          ...findings.filter(({ result }) => result === 'warn'),
+          ...risks.map((risk) => preflightFinding({ name: 'coordinator' }, 'access', 'warn', risk.why, risk)),
+        ],
+        etcdVersion,
       };
     });
   }

@@ -39,6 +39,7 @@ import {
 } from '../../security/certificates/issue-node-certificates.js';
 import { newNodeTrustWarnings } from '../../security/certificates/plan/retained-certificates.js';
 import { requireCertificatesAccepted } from '../../security/certificates/rehearse-chains.js';
+import { enableFirstAuthentication } from '../../security/clients/authentication.js';
 import { verifyCluster } from '../../verify/verify-cluster.js';
 import type { BootstrapChecks } from './checks.js';
 import type { BootstrapObservation } from './observe-and-plan.js';
@@ -231,6 +232,8 @@ export class BootstrapExecution {
       cluster.topology,
       links.named(nodeAddresses.map(({ name }) => name)),
     );
+    if (record.completedAt === undefined && cluster.topology.authentication === true)
+      await enableFirstAuthentication(cluster, record);
     // An earlier run may have been interrupted between sending the specs and the credentials.
     await sendMissingSecrets(cluster, links.all);
     if (record.replaces.length > 0) await this.finishReplacements(record);

@@ -1,7 +1,7 @@
 /** Merges the lists of issued and revoked certificates of two states. Both states must be free of damage. */
 import type { Revocations } from '@etcd-agent/protocol';
 import type { LedgerRecord } from '../records.js';
-import { certificateListFiles } from '../state-digest.js';
+import { certificateListFiles, userFilePattern } from '../state-digest.js';
 import type { StateFiles } from '../state-encryption.js';
 
 /** The fields that the lists of application and monitor certificates share. */
@@ -14,7 +14,7 @@ export interface ListedCertificate {
 
 const noRevocations: Revocations = { etcd: [], peer: [] };
 
-/** Returns `kept` with the certificates and revocations of `other`. A file that gains nothing keeps its text. */
+/** Returns `kept` with the certificates, revocations and users of `other`. A file that gains nothing keeps its text. */
 export function withCertificatesOf(kept: StateFiles, other: StateFiles, now: string): StateFiles {
   const merged = { ...kept };
   const update = (path: string, before: unknown, after: unknown) => {
@@ -30,7 +30,13 @@ export function withCertificatesOf(kept: StateFiles, other: StateFiles, now: str
     );
   }
   update(certificateListFiles.ledger, ledgerOf(kept), mergeLedgers(ledgerOf(kept), ledgerOf(other), now));
+  for (const [path, text] of Object.entries(other))
+    if (userFilePattern.test(path) && changedAtOf(text) > changedAtOf(kept[path])) merged[path] = text;
   return merged;
+}
+
+function changedAtOf(userFile = '{}'): string {
+  return (JSON.parse(userFile) as { changedAt?: string }).changedAt ?? '';
 }
 
 export function listedCertificates(files: StateFiles, list: 'issued' | 'monitors'): ListedCertificate[] {

@@ -67,7 +67,7 @@ export function changesMembers(changes: readonly TopologyDifference[]): boolean 
  */
 function isPolicy(change: TopologyDifference): boolean {
   return (
-    /^(healing\.|maintenance\b|webhook\b|snapshots$|snapshots\.|pki\.((ca|leaf)\.expiry|expiry|caExpiry)$|pki\.(etcdCa|peerCa|own|defaultHosts|adopted)\b)/.test(
+    /^(authentication$|healing\.|maintenance\b|webhook\b|snapshots$|snapshots\.|pki\.((ca|leaf)\.expiry|expiry|caExpiry)$|pki\.(etcdCa|peerCa|own|defaultHosts|adopted)\b)/.test(
       change.path,
     ) || isInstallSourceChange(change)
   );

@@ -32,6 +32,12 @@ export function withQuota(
   };
 }
 
+export function withAuthentication(text: string, enabled: boolean): string {
+  const document = topologyDocument(text);
+  document.set('authentication', enabled);
+  return document.toString({ lineWidth: 0 });
+}
+
 /**
  * Keeps the stored spelling of the compaction retention if an edited topology spells the same value differently.
  *

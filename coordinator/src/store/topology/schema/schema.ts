@@ -180,6 +180,12 @@ export const topologySchema = z.strictObject({
     .array(nodeSchema)
     .min(1, 'must list at least one node')
     .max(nodesMax, `must list at most ${nodesMax} nodes`),
+  authentication: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether each application can use only the keys that certs client grants it. If omitted, the setting is left as it is, and a new cluster has no authentication.',
+    ),
   agent: z
     .strictObject({ port: portSchema.default(2400).describe('Port that the agents listen on.') })
     .prefault({}),

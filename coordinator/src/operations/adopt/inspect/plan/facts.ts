@@ -1,8 +1,7 @@
 /** The observations that `adopt inspect` judges. They are plain JSON and contain no secrets. */
-import type { Alarm, EtcdErrorKind, Member, MemberStatus } from '@etcd-agent/etcd';
+import type { Alarm, EtcdErrorKind, Member, MemberStatus, PatroniSearch } from '@etcd-agent/etcd';
 import type { Certificate, ExpiryStatus } from '@etcd-agent/pki';
 import type { RunningEtcd } from '@etcd-agent/protocol';
-import type { PatroniSearch } from '../../../../cluster/patroni/plan/facts.js';
 
 export interface CertificateFacts {
   readonly subject: string;

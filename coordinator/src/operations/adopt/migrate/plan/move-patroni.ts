@@ -1,9 +1,13 @@
 /** The steps that move Patroni from the source to the target. Unless it is paused, Patroni stops PostgreSQL when it exits. */
-import { coordinator } from '../../../../base/advice/suggested-commands.js';
+import type { PatroniSearch } from '@etcd-agent/etcd';
 import { type Warning, warning } from '../../../../base/advice/warning.js';
 import { describeConflict, findPatroniConflicts } from '../../../../cluster/patroni/plan/conflicts.js';
-import type { EtcdSetup, PatroniSearch } from '../../../../cluster/patroni/plan/facts.js';
-import { patronictlCommands, summarizeClusters } from '../../../../cluster/patroni/plan/patronictl.js';
+import type { EtcdSetup } from '../../../../cluster/patroni/plan/facts.js';
+import {
+  patroniClientCommands,
+  patronictlCommands,
+  summarizeClusters,
+} from '../../../../cluster/patroni/plan/patronictl.js';
 
 export const pauseBeforeStopAdvice = 'pause any Patroni before you stop it, or PostgreSQL stops too';
 
@@ -46,7 +50,7 @@ export function stopPatroniSteps({ clusters }: PatroniSearch): string[] {
 export function startPatroniSteps(prefixes: readonly string[]): string[] {
   if (prefixes.length === 0) return [];
   return [
-    `${coordinator()} certs client NAME --for patroni   # prints Patroni's new etcd3 section`,
+    ...patroniClientCommands(prefixes).map((command) => `${command}   # Patroni's new etcd3 section`),
     `on every host of ${summarizeClusters(prefixes)}: deploy that section and its files, then: systemctl start patroni`,
     ...patronictlCommands('list', prefixes).map(
       (command) => `${command}   # continue only if it shows every member and a leader`,

@@ -7,6 +7,7 @@ import {
   type EtcdVersion,
   isOlderMinor,
   minorOf,
+  type PatroniSearch,
 } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
 import { unmanagedEtcdctlCommand } from '../../../../base/advice/adoption/unmanaged-etcdctl.js';
@@ -22,7 +23,6 @@ import { refuseHarm, type Warning, warning } from '../../../../base/advice/warni
 import type { Remedy } from '../../../../base/failure.js';
 import { Failure } from '../../../../base/failure.js';
 import { authDivergenceWarning } from '../../../../cluster/auth/plan/authentication.js';
-import type { PatroniSearch } from '../../../../cluster/patroni/plan/facts.js';
 import {
   patronictlCommands,
   summarizeClusters,

@@ -1,4 +1,5 @@
 /** Input and output types of the `apply` planner. */
+import type { Warning } from '../../../../base/advice/warning.js';
 import type { Cluster } from '../../../../cluster/record/open-cluster.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 import type { AddressMove } from '../../../../store/topology/changes/address-moves.js';
@@ -38,6 +39,16 @@ export interface ApplyFacts {
   /** The same for the webhook configuration. */
   readonly webhook?: { readonly outdated: readonly string[] } | undefined;
 }
+
+/** What the topology's `authentication` key requires, if etcd has the other setting. */
+export type AuthenticationPreview =
+  | {
+      readonly kind: 'planned';
+      readonly enabled: boolean;
+      readonly steps: readonly string[];
+      readonly warnings: readonly Warning[];
+    }
+  | { readonly kind: 'skipped'; readonly why: string };
 
 export interface LiveClusterFacts extends RestartFacts {
   /** Nodes that were never enrolled. */
@@ -98,6 +109,7 @@ export interface LiveApplyPlan {
   readonly uploaders?: readonly string[] | undefined;
   /** The same for the webhook configuration. */
   readonly notifiers?: readonly string[] | undefined;
+  readonly authentication?: AuthenticationPreview | undefined;
   /** The number of members before and after the whole change. */
   readonly voters: { readonly before: number; readonly after: number };
 }

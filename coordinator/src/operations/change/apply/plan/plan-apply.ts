@@ -189,7 +189,9 @@ export function describeApplySteps(plan: ApplyPlan, { canary, noRestart }: Apply
   } = plan;
   const remove = (node: string) => `remove ${node} from the cluster (irreversible)`;
   const closing = removeLast.length > 0 ? ['the remaining members'] : revocationRestarts;
+  const auth = plan.authentication?.kind === 'planned' ? plan.authentication : undefined;
   return [
+    ...(auth?.enabled === false ? auth.steps : []),
     ...removeFirst.map(remove),
     ...certify.map(({ after }) => `issue new certificates for ${after.name}`),
     ...describeHardeningSteps(plan.hardening),
@@ -207,6 +209,7 @@ export function describeApplySteps(plan: ApplyPlan, { canary, noRestart }: Apply
     ...(uploaders.length === 0 ? [] : [`send the S3 credentials to ${uploaders.join(', ')}`]),
     ...(notifiers.length === 0 ? [] : [`send the webhook configuration to ${notifiers.join(', ')}`]),
     ...plan.dropped.map((node) => `revoke the certificates of ${node} (irreversible)`),
+    ...(auth?.enabled === true ? auth.steps : []),
     ...describeRevocationRestart(noRestart ? [] : closing),
   ];
 }

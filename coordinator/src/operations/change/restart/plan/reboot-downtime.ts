@@ -1,10 +1,10 @@
 /** Refuses reboots that take down a small etcd cluster, or the host of a Patroni primary. */
 
+import type { PatroniMember, RunningPatroni } from '@etcd-agent/etcd';
 import { type DnsReport, isLocalAddress } from '@etcd-agent/protocol';
 import { shellQuote } from '../../../../base/advice/shell-quote.js';
 import { coordinator, rerunCommandWithoutDryRun } from '../../../../base/advice/suggested-commands.js';
 import { type Override, refuseHarm, type Warning } from '../../../../base/advice/warning.js';
-import type { PatroniMember, RunningPatroni } from '../../../../cluster/patroni/plan/facts.js';
 import { patronictlCommand, withPatronictlHint } from '../../../../cluster/patroni/plan/patronictl.js';
 import { isLoopback } from '../../../../store/topology/addresses.js';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';

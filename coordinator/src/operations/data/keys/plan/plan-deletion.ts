@@ -1,5 +1,5 @@
 /** Refuses a deletion that selects more than the operator probably meant, or that harms a running application. */
-import { type KeyRange, kubernetes } from '@etcd-agent/etcd';
+import { type KeyRange, kubernetes, type PatroniSearch } from '@etcd-agent/etcd';
 import { shellQuote } from '../../../../base/advice/shell-quote.js';
 import {
   coordinator,
@@ -7,7 +7,6 @@ import {
   rerunCommandWithArguments,
 } from '../../../../base/advice/suggested-commands.js';
 import { type Override, refuseHarm, type Warning, warning } from '../../../../base/advice/warning.js';
-import type { PatroniSearch } from '../../../../cluster/patroni/plan/facts.js';
 import {
   patronictlCommands,
   summarizeClusters,

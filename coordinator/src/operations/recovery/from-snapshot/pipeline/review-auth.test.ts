@@ -76,7 +76,7 @@ async function review({
   const opened = await openSnapshotFile(path);
   const lineage = { memberIds: isForeign ? [] : [record.members[0]!.memberId], authRevision: '5' };
   const facts: AuthFacts = {
-    live: current && { ...authSettingsOf(current), needsPasswords: false, revision: '6' },
+    live: current && { ...authSettingsOf(current), roles: [], needsPasswords: false, revision: '6' },
     stored: undefined,
     login: undefined,
     applications: [{ name: 'app', hasCN: false, program: undefined }],

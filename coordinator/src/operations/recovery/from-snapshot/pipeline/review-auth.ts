@@ -22,14 +22,10 @@ import type { Cluster } from '../../../../cluster/record/open-cluster.js';
 import { pickHealthyMember } from '../../../../cluster/record/open-maintenance.js';
 import { readAdminCredentials } from '../../../../store/ca/authority.js';
 import { readLogin } from '../../../../store/ca/etcd-login-file.js';
-import {
-  readIssuedCertificates,
-  validCertificates,
-} from '../../../../store/ca/ledger/issued-certificates.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 import { downloadUnnamedSnapshot } from '../../../backup/snapshots/save-snapshot.js';
 import { isSnapshotFromCluster, readSnapshot } from '../../../backup/snapshots/snapshot-file.js';
-import { applicationsNeedingUsers } from '../../../security/clients/plan/access.js';
+import { readClientApplications } from '../../../security/clients/application-users.js';
 import {
   type AuthFacts,
   type AuthReview,
@@ -68,12 +64,11 @@ export async function observeAuth(cluster: Cluster, record: ClusterRecord): Prom
     const settings = await readAuthState(access);
     return { ...settings, revision: settings.users.length === 0 ? undefined : await access.revision() };
   });
-  const issued = validCertificates(await readIssuedCertificates(state), new Date());
   return {
     live,
     stored: await readAuthRecord(state),
     login: clientCertificates === undefined ? undefined : (await readLogin(state))?.name,
-    applications: applicationsNeedingUsers(issued, clientCertificates),
+    applications: await readClientApplications(cluster),
   };
 }
 

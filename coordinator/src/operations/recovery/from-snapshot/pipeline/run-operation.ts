@@ -32,6 +32,7 @@ import { describeUnfinishedOperation } from '../../../../cluster/record/unfinish
 import { publishSpecs, publishSpecsToAll } from '../../../../cluster/specs/publish-specs.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 import type { AuditedSteps } from '../../../runner/change.js';
+import { reapplyUsersAfterRestore } from '../../../security/clients/application-users.js';
 import { findChangedConfigs } from '../../locks/kept-configs.js';
 import { checkRestoredMembers } from './check-members.js';
 import { distributeLatestSnapshot } from './quarantine-snapshot.js';
@@ -247,6 +248,7 @@ export class OperationRun implements Outage {
       // Data with authentication disabled may lack the user.
       await ensureEtcdLogin(cluster.state, cluster.topology, this.links);
       const { record, missed } = await publishSpecs(cluster, withOperationCleared(this.record), connections);
+      await reapplyUsersAfterRestore(cluster, record);
       const drift = await detectAuthDrift(cluster, record, { confirmIfSame: true });
       if (drift === 'unknown')
         showNotice(warning('unknown', 'cannot read the authentication settings, which may have changed'));

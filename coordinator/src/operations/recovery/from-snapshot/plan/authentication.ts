@@ -12,7 +12,7 @@ import {
   withAddedUsers,
   withAuthEnabled,
 } from '@etcd-agent/etcd';
-import { grantAccessAdvice, refusalAdvice } from '../../../../base/advice/refusals.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
 import { coordinator, rerunCommandWithFlag } from '../../../../base/advice/suggested-commands.js';
 import { type Warning, warning } from '../../../../base/advice/warning.js';
 import { Failure } from '../../../../base/failure.js';
@@ -170,7 +170,7 @@ export function authRisks(facts: AuthFacts, review: AuthReview, etcd: EtcdVersio
     source === 'requested'
       ? 'to keep the current users, omit --restore-users'
       : `to restore only an application's keys instead, and no users: ${coordinator()} data restore PREFIX --from SNAPSHOT`;
-  const next = canGrantNow ? grantAccessAdvice(lockedOut) : withoutUsers;
+  const next = canGrantNow ? `${coordinator()} auth enable   # creates their users` : withoutUsers;
   for (const client of lockedOut)
     risks.push({ what: `an application would lose access: ${describeLockedOutClient(client)}`, next });
   for (const clash of clashes)
@@ -204,10 +204,19 @@ export function authWarnings(facts: AuthFacts, review: AuthReview, etcd: EtcdVer
         ? []
         : authChanges(before, after);
   if (after.enabled && (source === 'requested' || source === 'fallback'))
-    changes.push('users, passwords and permissions revert to those in the snapshot');
+    changes.push(
+      `users, passwords and permissions revert to those in the snapshot${source === 'fallback' ? ', except those that certs client created' : ''}`,
+    );
   // With a quorum, these are risks.
   if (facts.live === undefined)
-    for (const client of findNewlyLockedOut(facts, after))
+    // The restore recreates the users that the coordinator manages.
+    for (const client of findNewlyLockedOut(
+      {
+        ...facts,
+        applications: facts.applications.filter(({ isManaged }) => !isManaged || source !== 'fallback'),
+      },
+      after,
+    ))
       changes.push(`an application has no access: ${describeLockedOutClient(client)}`);
   const reason = source === 'fallback' ? 'emergency' : 'requested';
   return [

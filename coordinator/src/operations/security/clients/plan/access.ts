@@ -1,8 +1,14 @@
 /** Determines which applications can use etcd while authentication is enabled. Performs no I/O. */
 import { readCertificate } from '@etcd-agent/pki';
-import type { LockedOutApplication } from '../../../../base/advice/refusals.js';
+import { shellQuote } from '../../../../base/advice/shell-quote.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import type { EtcdAuthState } from '../../../../cluster/auth/auth-state.js';
+import { ownerOf } from '../../../../cluster/auth/plan/users.js';
+import type { ApplicationUser } from '../../../../store/ca/application-users.js';
 import type { IssuedCertificate } from '../../../../store/ca/ledger/issued-certificates.js';
+import type { Grant } from '../../../../store/state/records.js';
+import { reissueCommand } from './deployment.js';
+import { prefixPlaceholder } from './grants.js';
 import { type ClientProgram, clientPrograms } from './settings.js';
 
 export interface ClientApplication {
@@ -11,29 +17,55 @@ export interface ClientApplication {
   /** Whether etcd gets a common name from the certificate. If not, the application must log in with a password. */
   readonly hasCN: boolean;
   readonly program: ClientProgram | undefined;
+  readonly keyElsewhere?: true | undefined;
+  /** The recorded grant, if there is one. */
+  readonly grant?: Grant | undefined;
+  /** Whether the state directory has its user's password. */
+  readonly isManaged?: boolean;
 }
 
-export interface LockedOutClient extends LockedOutApplication {
+export interface LockedOutClient {
   readonly application: string;
+  readonly user: string;
+  readonly program: ClientProgram | undefined;
+  readonly lacks: 'user' | 'role' | 'certificate';
+  readonly needsPassword: boolean;
 }
 
-/** Returns the applications that need an etcd user. Prometheus is excluded because it only scrapes metrics. */
-export function applicationsNeedingUsers(
+export function applicationsOf(
   issued: readonly IssuedCertificate[],
+  users: readonly ApplicationUser[],
   clientCertificates?: 'require' | 'ignore',
 ): ClientApplication[] {
-  return issued
-    .filter(({ program }) => program !== 'prometheus')
-    .map(({ name, certificate, program }) => ({
+  return issued.map(({ name, certificate, program, keyElsewhere }) => {
+    const user = users.find(({ username }) => username === name);
+    return {
       name,
       hasCN: clientCertificates === undefined && readCertificate(certificate).subject.CN !== '',
-      program: program ?? clientPrograms.find((each) => each === name),
-    }));
+      program: programOf(name, program),
+      keyElsewhere,
+      grant: user?.grant,
+      isManaged: user?.password !== undefined,
+    };
+  });
+}
+
+/** An application that is named after a program needs no `--for`. */
+export function programOf(name: string, given: ClientProgram | undefined): ClientProgram | undefined {
+  return given ?? clientPrograms.find((each) => each === name);
+}
+
+/** kube-apiserver cannot send a password, and Prometheus only scrapes metrics. */
+export function logsInWithPassword({
+  hasCN,
+  program,
+}: Pick<ClientApplication, 'hasCN' | 'program'>): boolean {
+  return program === 'patroni' || (!hasCN && program === undefined);
 }
 
 export function findLockedOutClients(
   applications: readonly ClientApplication[],
-  { users, needsPasswords }: EtcdAuthState,
+  { users, needsPasswords }: Pick<EtcdAuthState, 'users' | 'needsPasswords'>,
 ): LockedOutClient[] {
   return applications.flatMap((application) => {
     const { name, hasCN, program } = application;
@@ -44,15 +76,15 @@ export function findLockedOutClients(
 }
 
 function missing(
-  { name, hasCN, program }: ClientApplication,
+  { name, hasCN, program, grant }: ClientApplication,
   roles: readonly string[] | undefined,
-): LockedOutApplication['lacks'] | undefined {
+): LockedOutClient['lacks'] | undefined {
   if (program === (hasCN ? 'patroni' : 'kube-apiserver')) return 'certificate';
-  // Never report the root user as missing, because `auth enable` creates it.
-  if (name === 'root') return undefined;
+  // `auth enable` creates the root user, and metrics need none.
+  if (name === 'root' || program === 'prometheus') return undefined;
   if (roles === undefined) return 'user';
-  const suffices = program === 'kube-apiserver' ? roles.includes('root') : roles.length > 0;
-  return suffices ? undefined : 'role';
+  const needsRoot = program === 'kube-apiserver' && (grant ?? 'root') === 'root';
+  return (needsRoot ? roles.includes('root') : roles.length > 0) ? undefined : 'role';
 }
 
 export function describeLockedOutClient({ application, user, lacks, program }: LockedOutClient): string {
@@ -65,4 +97,36 @@ export function describeLockedOutClient({ application, user, lacks, program }: L
       : "its certificate has a common name, which etcd's JSON gateway rejects",
   };
   return `${application}: ${reasons[lacks]}`;
+}
+
+/**
+ * Returns the commands that give the applications access. Every command prints this advice.
+ *
+ * @param suggested the prefixes to fill in for an application without a recorded grant
+ */
+export function grantAccessSteps(
+  locked: readonly LockedOutClient[],
+  { applications, access }: { applications: readonly ClientApplication[]; access: EtcdAuthState },
+  suggested: ReadonlyMap<string, readonly string[]> = new Map(),
+): string[] {
+  return applications.flatMap((application) => {
+    const { name, program, grant } = application;
+    const lacks = locked.find(({ user }) => user === name)?.lacks;
+    if (lacks === undefined) return [];
+    const reissue = reissueCommand(application);
+    if (lacks === 'certificate')
+      return [`${reissue} ${program === 'patroni' ? '--no-cn' : '--cn'}   # deploy it before you continue`];
+    if (ownerOf(name, access) === 'operator')
+      return [
+        `eval "$(${coordinator()} env)"; etcdctl user delete ${name}   # it was created by hand; to keep it, grant it a role instead`,
+        `${reissue}${prefixOptions(application, suggested.get(name))}`,
+      ];
+    return [grant === undefined ? `${reissue}${prefixOptions(application, suggested.get(name))}` : reissue];
+  });
+}
+
+function prefixOptions({ program }: ClientApplication, prefixes: readonly string[] = []): string {
+  if (program === 'kube-apiserver') return '';
+  if (prefixes.length > 0) return prefixes.map((prefix) => ` --prefix ${shellQuote(prefix)}`).join('');
+  return `${prefixPlaceholder}${program === 'patroni' ? ', such as /service/SCOPE/' : ''}`;
 }

@@ -23,7 +23,10 @@ export function certificateRedeploySteps(issued: IssuedCertificate): string[] {
   return [reissueCommand(issued), ...certificateDeploySteps(issued)];
 }
 
-export function reissueCommand({ name, keyElsewhere }: IssuedCertificate): string {
+export function reissueCommand({
+  name,
+  keyElsewhere,
+}: Pick<IssuedCertificate, 'name' | 'keyElsewhere'>): string {
   return `${coordinator()} certs client ${name}${keyElsewhere === true ? ' --csr FILE' : ''}`;
 }
 

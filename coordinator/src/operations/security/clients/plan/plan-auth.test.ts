@@ -5,7 +5,7 @@ import { etcdOf, patroniOf } from '../../../../testing/patroni.js';
 import type { ClientApplication } from './access.js';
 import { type AuthFacts, planAuthDisable, planAuthEnable } from './plan-auth.js';
 
-const access = { enabled: false, users: [], needsPasswords: false };
+const access = { enabled: false, users: [], roles: [], needsPasswords: false };
 const kubernetes: ClientApplication = { name: 'k8s', hasCN: true, program: 'kube-apiserver' };
 
 function facts(overrides: Partial<AuthFacts> = {}, version = '3.7.4'): AuthFacts {
@@ -16,6 +16,7 @@ function facts(overrides: Partial<AuthFacts> = {}, version = '3.7.4'): AuthFacts
     members: { members: [{ ...member, isLeader: true, version }], listed: [], alarms: [] },
     topology: { etcd: {}, pkiSettings: {} },
     unconfirmed: false,
+    userFile: (name) => `/state/user-${name}.json`,
     ...overrides,
   };
 }
@@ -33,13 +34,13 @@ function refusal(given: AuthFacts): Failure['parts'] | undefined {
 it('kube-apiserver needs the root role', () => {
   const withRoles = (...roles: string[]) =>
     facts({ applications: [kubernetes], access: { ...access, users: [{ name: 'k8s', roles }] } });
-  expect(refusal(withRoles('k8s'))?.next).toContain('etcdctl user grant-role k8s root');
+  expect(refusal(withRoles('k8s'))?.next).toMatch(/etcdctl user delete k8s .*\n.* certs client k8s\n/);
   expect(refusal(withRoles('k8s', 'root'))).toBeUndefined();
 });
 
 it.each<[ClientApplication, string]>([
   [{ name: 'db', hasCN: true, program: 'patroni' }, 'certs client db --no-cn'],
-  [{ name: 'db', hasCN: false, program: 'patroni' }, '--prefix=true /service/'],
+  [{ name: 'db', hasCN: false, program: 'patroni' }, 'certs client db --prefix "$'],
   [{ ...kubernetes, hasCN: false }, 'certs client k8s --cn'],
 ])('refuses to enable authentication if that would lock out the application %j', (application, advice) => {
   expect(refusal(facts({ applications: [application] }))?.next).toContain(advice);
@@ -98,8 +99,11 @@ it('refuses to enable authentication during a minor upgrade', () => {
   );
 });
 
+const handMade = { ...access, users: [{ name: 'pg', roles: ['pg'] }] };
+const patroniNamed = (name: string): ClientApplication => ({ name, hasCN: false, program: 'patroni' });
 const withPatroni = (isPaused: boolean, more: Partial<AuthFacts> = {}) =>
   facts({
+    access: handMade,
     patroni: {
       search: { clusters: [patroniOf(['3.0.2'], { isPaused })], problem: null },
       etcd: etcdOf('3.7.4'),
@@ -121,12 +125,46 @@ it('disabling authentication is never refused, but warns that an older Patroni m
   });
 });
 
-it.each([
-  ['db', '/service/db/'],
-  ['patroni', '/service/'],
-])('the Patroni user %s is granted %s', (name, prefix) => {
-  const applications = [{ name, hasCN: false, program: 'patroni' as const }];
-  expect(refusal(withPatroni(false, { applications }))?.next).toContain(`--prefix=true ${prefix} &&`);
+it('creates users only for a recorded prefix, a running scope of that name, kube-apiserver and Prometheus', () => {
+  const applications: ClientApplication[] = [
+    patroniNamed('db'),
+    kubernetes,
+    { name: 'metrics', hasCN: true, program: 'prometheus' },
+    { name: 'billing', hasCN: true, program: undefined, grant: ['/b/'] },
+  ];
+  const { users = [] } = planAuthEnable(withPatroni(false, { access, applications }));
+  expect(users.map(({ grant }) => grant)).toEqual([['/service/db/'], 'root', [], ['/b/']]);
+  const idle = withPatroni(false, { access, applications: [...applications, patroniNamed('db2')] });
+  expect(refusal(idle)?.where).toEqual(['db2: etcd has no user db2']);
+});
+
+it('stops after it has generated a password, even if Patroni is paused, and continues on the next run', () => {
+  const first = planAuthEnable(withPatroni(true, { access, applications: [patroniNamed('db')] }));
+  expect(first.steps).toEqual([]);
+  expect(first.hostSteps?.[0]).toContain('/state/user-db.json');
+  const applications = [{ ...patroniNamed('db'), grant: ['/service/db/'], isManaged: true }];
+  const created = { ...access, users: [{ name: 'db', roles: ['etcd-agent/db'] }] };
+  expect(refusal(withPatroni(false, { access: created, applications }))?.next).toContain(
+    '/state/user-db.json',
+  );
+  expect(planAuthEnable(withPatroni(true, { access: created, applications })).steps).toContain('enable');
+});
+
+it.each<[string, ClientApplication[], string]>([
+  ['has no certificate', [], 'certs client db --for patroni > db.yml'],
+  ['has a certificate of another name', [patroniNamed('pg')], 'certs client pg --prefix /service/db/\n'],
+  [
+    'has a mistyped prefix',
+    [{ ...patroniNamed('db'), grant: ['/sevrice/db/'] }],
+    'certs client db --for patroni --prefix /service/db/',
+  ],
+])('refuses if a running Patroni %s', (_, applications, advice) => {
+  expect(refusal(withPatroni(true, { access, applications }))?.next).toContain(advice);
+});
+
+it("never creates the user that a member's certificate names", () => {
+  const applications = [{ name: 'etcd', hasCN: true, program: undefined, grant: ['/a/'] }];
+  expect(refusal(facts({ applications, memberNames: ['etcd'] }))?.where?.join()).toContain('would lend');
 });
 
 it('a certificate with a common name gets a warning about the gateway, also before its user is created', () => {

@@ -1,31 +1,41 @@
 /** Plans `auth enable` and `auth disable`. Refuses to enable authentication if a known client would lose access. */
 
 import { minorOf } from '@etcd-agent/etcd';
-import { grantAccessAdvice, refusalAdvice } from '../../../../base/advice/refusals.js';
-import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
+import { refusalAdvice } from '../../../../base/advice/refusals.js';
+import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { type Warning, warning } from '../../../../base/advice/warning.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
 import { runningVersions } from '../../../../cluster/agents/plan/versions.js';
-import type { EtcdAuthState } from '../../../../cluster/auth/auth-state.js';
 import { type AuthTopology, authRisks } from '../../../../cluster/auth/plan/authentication.js';
+import { describeGrant, ownerOf, prefixesOf } from '../../../../cluster/auth/plan/users.js';
 import type { ClusterState } from '../../../../cluster/members/plan/member-states.js';
 import {
   findConflictsOfChange,
   guardPatroniConflicts,
   type PatroniConflict,
+  stepsAroundChange,
 } from '../../../../cluster/patroni/plan/conflicts.js';
 import type { EtcdSetup, PatroniObservation } from '../../../../cluster/patroni/plan/facts.js';
-import { parsePatroniPrefix } from '../../../../cluster/patroni/plan/patronictl.js';
 import { disruptionBlockers } from '../../../rolling/plan/next-member.js';
-import { type ClientApplication, describeLockedOutClient, findLockedOutClients } from './access.js';
+import { logsInWithPassword } from './access.js';
+import { isCovered } from './grants.js';
+import {
+  type AccessFacts,
+  findGrantedApplications,
+  type GrantedApplication,
+  gatewayWarnings,
+  requireAccess,
+} from './plan-missing-users.js';
 
-export interface AuthFacts {
-  readonly access: EtcdAuthState;
-  readonly applications: readonly ClientApplication[];
+export interface AuthFacts extends AccessFacts {
   readonly members: ClusterState;
   readonly topology: AuthTopology;
   /** Whether the operator still has to confirm the authentication settings, which a restore may have changed. */
   readonly unconfirmed: boolean;
+  /** Whether the state directory has another setting than etcd. */
+  readonly isUnrecorded?: boolean;
+  /** Returns the path of the file that has a user's password. */
+  readonly userFile: (name: string) => string;
   /** Collected only if the setting is about to change. */
   readonly patroni?: PatroniObservation;
   /** Information from the agents, collected only if authentication is about to be enabled. */
@@ -36,22 +46,38 @@ export interface AuthFacts {
   };
 }
 
-export const authStepDescriptions = {
+const stepDescriptions = {
   addRoot: 'create the etcd user root for the operator and the agents, if it does not exist',
   enable: "enable authentication, and disable it again if a member rejects the operator's certificate",
   disable: 'disable authentication; users and roles are kept',
   confirm: 'record the authentication setting to detect whether a later restore changes it',
 } as const;
-export type AuthStep = keyof typeof authStepDescriptions;
+export type AuthStep = keyof typeof stepDescriptions;
 
 export interface AuthPlan {
+  /** The applications whose users are created or updated before the steps. */
+  readonly users?: readonly GrantedApplication[];
   readonly steps: readonly AuthStep[];
+  /** Set if the command stops after the users, because the applications need their passwords first. */
+  readonly hostSteps?: readonly string[];
   readonly warnings: readonly Warning[];
   readonly patroniConflicts?: readonly PatroniConflict[];
 }
 
-export function planAuthDisable({ access, unconfirmed, patroni }: AuthFacts): AuthPlan {
-  if (!access.enabled) return { steps: unconfirmed ? ['confirm'] : [], warnings: [] };
+export function describeAuthStep(step: AuthStep): string {
+  return stepDescriptions[step];
+}
+
+function describeUserStep({ name, grant }: GrantedApplication): string {
+  return `give the etcd user ${name} ${describeGrant(grant)}`;
+}
+
+export function describeAuthPlan({ users = [], steps }: AuthPlan): string[] {
+  return [...users.map(describeUserStep), ...steps.map(describeAuthStep)];
+}
+
+export function planAuthDisable({ access, unconfirmed, isUnrecorded, patroni }: AuthFacts): AuthPlan {
+  if (!access.enabled) return { steps: unconfirmed || isUnrecorded ? ['confirm'] : [], warnings: [] };
   const patroniConflicts = conflictsOf(patroni, 'enabled', 'disabled');
   // This is the way back for an application that is locked out.
   const warnings = guardPatroniConflicts(patroniConflicts, 'emergency');
@@ -60,9 +86,12 @@ export function planAuthDisable({ access, unconfirmed, patroni }: AuthFacts): Au
 
 export function planAuthEnable(facts: AuthFacts, disconnectClients = false): AuthPlan {
   const { access, members, topology, unconfirmed, agents } = facts;
+  if (access.enabled && !unconfirmed) return { steps: facts.isUnrecorded ? ['confirm'] : [], warnings: [] };
+  const running = facts.patroni?.search.clusters ?? [];
+  const users = findGrantedApplications(facts, running);
   if (access.enabled) {
-    if (unconfirmed) requireUsers(facts);
-    return { steps: unconfirmed ? ['confirm'] : [], warnings: [] };
+    requireAccess(facts, users, running);
+    return { users, steps: ['confirm'], warnings: [] };
   }
   const versions = runningVersions(members.members);
   const minors = [...new Set(versions.map(minorOf))];
@@ -74,7 +103,7 @@ export function planAuthEnable(facts: AuthFacts, disconnectClients = false): Aut
   const unhealthy = disruptionBlockers(members);
   if (unhealthy.length > 0)
     throw refusal('the cluster is not healthy', refusalAdvice.onlyWhenHealthy(), unhealthy);
-  requireUsers(facts);
+  requireAccess(facts, users, running);
   const { failure, withoutCertificate = [], clientHosts = [] } = agents ?? {};
   if (failure !== undefined) throw failure;
   if (withoutCertificate.length > 0)
@@ -95,8 +124,21 @@ export function planAuthEnable(facts: AuthFacts, disconnectClients = false): Aut
         `clients are connected from ${clientHosts.join(', ')}; access was verified only for the applications shown by "certs list"`,
       ),
     );
-  warnings.push(...guardPatroniConflicts(patroniConflicts, disconnectClients));
-  return { steps: ['addRoot', 'enable', 'confirm'], warnings, patroniConflicts };
+  const withPasswords = users.filter(logsInWithPassword);
+  const hints = withPasswords.map(
+    ({ name }) => `# the username and password of ${name} are in ${facts.userFile(name)} on this host`,
+  );
+  const isNew = ({ name, isManaged }: GrantedApplication): boolean =>
+    !isManaged || ownerOf(name, access) === 'none';
+  if (!disconnectClients && withPasswords.some(isNew)) {
+    const others = withPasswords
+      .filter(({ grant }) => !running.some(({ prefix }) => isCovered(prefix, prefixesOf(grant))))
+      .map(({ name }) => `on every host of ${name}: set the username and password, then restart it`);
+    const hostSteps = [...hints, ...others, ...stepsAroundChange(patroniConflicts)];
+    return { users, steps: [], hostSteps, warnings };
+  }
+  warnings.push(...guardPatroniConflicts(patroniConflicts, disconnectClients, hints));
+  return { users, steps: ['addRoot', 'enable', 'confirm'], warnings, patroniConflicts };
 }
 
 function conflictsOf(
@@ -108,40 +150,6 @@ function conflictsOf(
   const { search, etcd } = patroni;
   const change = { before: { ...etcd, authentication: from }, after: { ...etcd, authentication: to } };
   return findConflictsOfChange(search, change);
-}
-
-/** Only the operator knows whether these applications use gRPC. */
-function gatewayWarnings(applications: readonly ClientApplication[]): string[] {
-  const names = applications
-    .filter(({ hasCN, program }) => hasCN && program === undefined)
-    .map(({ name }) => name);
-  if (names.length === 0) return [];
-  return [
-    `the certificates of ${names.join(', ')} have a common name, so etcd's JSON gateway will answer them with HTTP 400; if one belongs to a gateway client such as Patroni or APISIX, first give it a password and a certificate from: ${coordinator()} certs client NAME --no-cn`,
-  ];
-}
-
-function requireUsers({ applications, access, patroni }: AuthFacts): void {
-  const locked = findLockedOutClients(applications, access);
-  if (locked.length === 0) return;
-  const prefixes = patroni?.search.clusters.map(({ prefix }) => prefix);
-  const [cause] = gatewayWarnings(
-    applications.filter(({ name }) => locked.some(({ user }) => user === name)),
-  );
-  throw new Failure({
-    exit: 'refused',
-    what: `authentication ${access.enabled ? 'locks' : 'would lock'} out applications`,
-    where: locked.map(describeLockedOutClient),
-    ...(cause !== undefined && { cause }),
-    next: `${grantAccessAdvice(locked, (user) => keyPrefixesOf(user, prefixes))}\n${rerunCommand()}`,
-  });
-}
-
-/** A user that is named after a Patroni cluster needs only that cluster's keys. Any other needs every namespace. */
-function keyPrefixesOf(user: string, prefixes: readonly string[] = []): string[] {
-  const clusters = prefixes.map(parsePatroniPrefix);
-  const own = clusters.filter(({ scope }) => scope === user).map(({ namespace }) => `${namespace}${user}/`);
-  return [...new Set(own.length > 0 ? own : clusters.map(({ namespace }) => namespace))];
 }
 
 function refusal(why: string, advice: Remedy, where: readonly string[] = []): Failure {

@@ -5,9 +5,10 @@ import { coordinator } from '../../../../base/advice/suggested-commands.js';
 import { type Warning, warning } from '../../../../base/advice/warning.js';
 import { Failure } from '../../../../base/failure.js';
 import type { IssuedCertificate } from '../../../../store/ca/ledger/issued-certificates.js';
+import type { UserRequest } from './plan-user.js';
 import type { ClientProgram } from './settings.js';
 
-export interface ClientCertificateRequest {
+export interface ClientCertificateRequest extends UserRequest {
   readonly name: string;
   readonly out?: string | undefined;
   /** The path of a certificate signing request. */

@@ -1,4 +1,5 @@
 /** Generates configuration snippets for etcd clients, listing the endpoints and TLS file paths. Performs no I/O. */
+import { stringify } from 'yaml';
 import { patroniHostsSetting } from '../../../../cluster/patroni/plan/hosts-setting.js';
 import { urlHostAndPort } from '../../../../store/topology/addresses.js';
 
@@ -17,6 +18,9 @@ export const clientTlsFileNames: ClientTlsFiles = {
   key: 'client-key.pem',
 };
 
+/** Written alongside the TLS files if an application other than Patroni logs in with a password. */
+export const passwordFileName = 'password';
+
 /** For each supported client program, the directory where its TLS files should be installed. */
 export const clientTlsDirectories: Readonly<Record<ClientProgram, string>> = {
   'kube-apiserver': '/etc/kubernetes/etcd',
@@ -29,6 +33,7 @@ export function clientConfigSnippet(
   program: ClientProgram,
   name: string,
   endpoints: readonly string[],
+  password?: string,
 ): string {
   const at = (name: string) => `${clientTlsDirectories[program]}/${name}`;
   const { ca, certificate, key } = clientTlsFileNames;
@@ -46,9 +51,7 @@ export function clientConfigSnippet(
       `  cacert: ${at(ca)}`,
       `  cert: ${at(certificate)}`,
       `  key: ${at(key)}`,
-      '  # If authentication is enabled, set the credentials of an etcd user:',
-      `  # username: ${name}`,
-      '  # password: ...',
+      ...patroniLogin(name, password).map((line) => `  ${line}`),
     ],
     prometheus: [
       'scrape_configs:',
@@ -62,4 +65,15 @@ export function clientConfigSnippet(
       `      - targets: [${endpoints.map((url) => `'${urlHostAndPort(url)}'`).join(', ')}]`,
     ],
   }[program].join('\n');
+}
+
+function patroniLogin(username: string, password: string | undefined): string[] {
+  if (password === undefined)
+    return [
+      '# If authentication is enabled, set the credentials of an etcd user:',
+      `# username: ${username}`,
+      '# password: ...',
+    ];
+  // Patroni reads YAML 1.1, in which names such as `no` and `1_000` are not strings.
+  return stringify({ username, password }, { version: '1.1' }).trimEnd().split('\n');
 }

@@ -34,12 +34,16 @@ export interface RevokeFacts {
   readonly scheduled: { readonly nodes: readonly string[]; readonly serials: readonly string[] };
   /** True if etcd does not ask clients for a certificate. */
   readonly areIgnored?: boolean;
+  /** The applications for which the coordinator has created an etcd user. */
+  readonly users?: readonly string[];
 }
 
 export interface RevokePlan {
   readonly name: string;
   readonly serials: readonly string[];
   readonly isMonitor?: true;
+  /** Set if the application is revoked by name, and the coordinator has created its user. */
+  readonly removesUser?: true;
   /** The members that must restart to close the certificates' open connections. */
   readonly restarts: readonly string[];
 }
@@ -47,11 +51,13 @@ export interface RevokePlan {
 export function planRevoke(target: RevokeTarget, facts: RevokeFacts): RevokePlan {
   const { applications, needed } = facts;
   const monitors = applications.filter(({ isMonitor }) => isMonitor === true);
-  // Only monitor certificates can be revoked if etcd ignores client certificates.
-  const mayMatch = target.kind === 'application' && (facts.areIgnored !== true || monitors.length > 0);
+  const removesUser = target.kind === 'application' && facts.users?.includes(target.which) === true;
+  // If etcd ignores client certificates, only a monitor certificate or a user can be revoked.
+  const isIneffective = facts.areIgnored === true && !removesUser;
+  const mayMatch = target.kind === 'application' && (!isIneffective || monitors.length > 0);
   const found = mayMatch ? matching(facts, target.which) : [];
   const isMonitor = found[0]?.isMonitor === true;
-  if (facts.areIgnored === true && !isMonitor)
+  if (isIneffective && !isMonitor)
     throw new Failure({
       exit: 'refused',
       what: 'revocation would have no effect, because etcd.clientCertificates is ignore',
@@ -76,7 +82,8 @@ export function planRevoke(target: RevokeTarget, facts: RevokeFacts): RevokePlan
   }
   // The agents close a monitor's connections themselves.
   if (isMonitor) return { ...plan, isMonitor, restarts: [] };
-  return { ...plan, restarts: target.kind === 'operator' ? facts.nodes : restartsFor(found, facts) };
+  const restarts = target.kind === 'operator' ? facts.nodes : restartsFor(found, facts);
+  return { ...plan, ...(removesUser && { removesUser }), restarts };
 }
 
 function restartsFor(found: readonly Presented[], { nodes, scheduled }: RevokeFacts): readonly string[] {

@@ -1,17 +1,46 @@
 /** Finds the Patroni clusters in a running etcd. */
-import { isIP } from 'node:net';
-import { decodeLatin1, formatKey, parseJsonObject, patroniPrefix } from '@etcd-agent/etcd';
-import type { LiveKeyReader } from '../members/live-key-reader.js';
-import type { PatroniMember, PatroniSearch, RunningPatroni } from './plan/facts.js';
 
-/** Limits the search on a slow cluster. */
-const searchMsMax = 10_000;
+import { decodeLatin1, formatKey } from '../keys/key-text.js';
+import type { LeasedKeyReader } from '../keys/leased-key-reader.js';
+import { parseJsonObject, patroniPrefix } from '../review/applications.js';
+
+export interface PatroniMember {
+  readonly name: string;
+  readonly version: string | null;
+  /** The addresses or DNS names of its PostgreSQL server and its REST API. */
+  readonly hosts: readonly string[];
+}
+
+/** A Patroni cluster with at least one running member. */
+export interface RunningPatroni {
+  /** The printable prefix of its keys, such as `/service/db/`. */
+  readonly prefix: string;
+  readonly members: readonly PatroniMember[];
+  /** The name of the member that holds the leader lock. */
+  readonly primary: string | null;
+  readonly ttlSeconds: number;
+  readonly loopWaitSeconds: number;
+  readonly retryTimeoutSeconds: number;
+  readonly isPaused: boolean;
+  readonly hasFailsafeMode: boolean;
+}
+
+export interface PatroniSearch {
+  readonly clusters: readonly RunningPatroni[];
+  /** The lease of each member's printable key. A restart of Patroni changes it. */
+  readonly leases?: ReadonlyMap<string, string>;
+  /** Why `clusters` may be incomplete. */
+  readonly problem: string | null;
+}
 
 /**
  * Every running Patroni registers under a lease, so the leases lead to the clusters in all namespaces. The cost depends on
  * their number, which the reader limits, and not on the size of the database. A failed read is part of the result.
  */
-export async function findPatroniClusters(reader: LiveKeyReader): Promise<PatroniSearch> {
+export async function findPatroniClusters(
+  reader: LeasedKeyReader,
+  searchMsMax = 10_000,
+): Promise<PatroniSearch> {
   const members = new Map<string, PatroniMember[]>();
   const leases = new Map<string, string>();
   const registrations = await reader.leased((key) => /\/members\/[^/]+$/.test(key), searchMsMax);
@@ -62,7 +91,7 @@ function settingsIn(config: string): Omit<RunningPatroni, 'prefix' | 'members' |
 function hostOf(url: unknown): string[] {
   if (typeof url !== 'string' || !URL.canParse(url)) return [];
   const host = new URL(url).hostname.replace(/^\[|\]$/g, '').toLowerCase();
-  return isIP(host) !== 0 || /^[a-z0-9.-]{1,253}$/.test(host) ? [host] : [];
+  return /^[a-z0-9.:-]{1,253}$/.test(host) ? [host] : [];
 }
 
 function printable(latin1: string): string {

@@ -1,0 +1,126 @@
+/** Observes and changes the etcd user for `certs client`. */
+import { parseEtcdVersion } from '@etcd-agent/etcd';
+import { coordinator, rerunCommand, rerunCommandWithFlag } from '../../../base/advice/suggested-commands.js';
+import { Failure } from '../../../base/failure.js';
+import { readAuthRecord } from '../../../cluster/auth/auth-drift.js';
+import { tryReadAuthState, withAuthClient } from '../../../cluster/auth/auth-state.js';
+import { ensureUser, loginOf, readMemberNames } from '../../../cluster/auth/managed-users.js';
+import { searchPatroni } from '../../../cluster/patroni/observe-patroni.js';
+import { etcdSetupOf } from '../../../cluster/patroni/plan/facts.js';
+import type { Cluster } from '../../../cluster/record/open-cluster.js';
+import { openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
+import {
+  type ApplicationUser,
+  generatePassword,
+  readApplicationUsers,
+  saveApplicationUser,
+} from '../../../store/ca/application-users.js';
+import type { IssuedCertificate } from '../../../store/ca/ledger/issued-certificates.js';
+import type { ClusterRecord } from '../../../store/state/records.js';
+import type { AuditedSteps } from '../../runner/change.js';
+import { type ClientApplication, logsInWithPassword } from './plan/access.js';
+import type { ManagedUserPlan, UserFacts, UserPlan } from './plan/plan-user.js';
+
+export interface UserResult {
+  /** Set if the application must be configured with it. */
+  readonly password?: string | undefined;
+  /** What etcd still lacks, and the command that completes it. */
+  readonly unmet?: { readonly what: string; readonly next: string };
+}
+
+export async function observeUser(
+  cluster: Cluster,
+  record: ClusterRecord | undefined,
+  last: IssuedCertificate | undefined,
+): Promise<UserFacts> {
+  const { state, topology } = cluster;
+  const isBootstrapped = record?.completedAt !== undefined;
+  const access = await tryReadAuthState(cluster, record);
+  const recorded = isBootstrapped ? await readAuthRecord(state) : undefined;
+  const isExpected = recorded?.enabled ?? topology.authentication ?? false;
+  const users = await readApplicationUsers(state);
+  const versions = [parseEtcdVersion(record?.etcdVersion ?? '') ?? []].flat();
+  const etcd = etcdSetupOf(topology, { versions, authentication: 'enabled' });
+  return {
+    access,
+    isExpected,
+    isBootstrapped,
+    users,
+    isRenewal: last !== undefined && last.revokedAt === undefined,
+    memberNames: (access?.enabled ?? isExpected) ? await readMemberNames(cluster) : [],
+    patroni: access?.enabled === true ? { search: await searchPatroni(cluster), etcd } : undefined,
+  };
+}
+
+export async function applyUserPlan(
+  application: ClientApplication,
+  plan: UserPlan,
+  observed: { readonly cluster: Cluster; readonly user: UserFacts },
+  operation: AuditedSteps,
+): Promise<UserResult> {
+  const { state } = observed.cluster;
+  const { name: username } = application;
+  const recorded = observed.user.users.find((user) => user.username === username);
+  const save = (user: ApplicationUser) =>
+    operation.step('record the user', () => saveApplicationUser(state, user));
+  const kept = recorded && { ...recorded, isRevoked: undefined };
+  const printed = (password?: string) => (logsInWithPassword(application) ? password : undefined);
+  if (plan.kind === 'manual') {
+    // The operator has replaced our user, so its password must never be printed again.
+    if (kept !== undefined) await save({ ...kept, password: undefined });
+    return {};
+  }
+  if (plan.kind !== 'managed') {
+    if (plan.grant !== undefined) await save({ username, password: recorded?.password, grant: plan.grant });
+    if (plan.kind === 'disabled') return {};
+    const what =
+      recorded?.password === undefined
+        ? `etcd is unreachable, so ${username} has a certificate but may still lack its user, its role and any password`
+        : `etcd is unreachable, so the user ${username} was neither checked nor changed`;
+    return { password: printed(recorded?.password), unmet: { what, next: repeatAdvice(application) } };
+  }
+  const password = (plan.update.setsPassword ? undefined : recorded?.password) ?? generatePassword();
+  const user = { username, password, grant: plan.grant, isDefault: plan.isDefault };
+  // A password is recorded before etcd has it, so that it is never lost. A new grant is recorded afterward, so that a
+  // repeated command still withdraws the previous one.
+  if (plan.update.setsPassword) await save({ ...(kept ?? user), password });
+  const unmet = await operation.step('create or update the etcd user', () =>
+    updateEtcd(application, plan, password, observed),
+  );
+  if (unmet === undefined && recorded !== undefined && plan.update.revokesOtherPrefixes) await save(user);
+  return { password: printed(password), ...(unmet && { unmet }) };
+}
+
+async function updateEtcd(
+  application: ClientApplication,
+  { grant, update }: ManagedUserPlan,
+  password: string,
+  { cluster, user: { access } }: { readonly cluster: Cluster; readonly user: UserFacts },
+): Promise<UserResult['unmet']> {
+  const user = { username: application.name, password, grant };
+  try {
+    return await withAuthClient(await openMaintenanceContext(cluster.state.path), async (client) => {
+      await ensureUser(client, access!, user, update);
+      // Resetting a password that was changed by hand would lock the application out.
+      if (!logsInWithPassword(application) || (await client.acceptsLogin(loginOf(user)))) return undefined;
+      return {
+        what: `etcd has another password for ${user.username} than the recorded one; keep the application's current password, or replace it`,
+        next: `${rerunCommandWithFlag('--new-password')}${redirection(application)}`,
+      };
+    });
+  } catch (error) {
+    if (!(error instanceof Failure) || error.parts.exit === 'interrupted') throw error;
+    return {
+      what: `${user.username} has a certificate, but its user and role may be incomplete: ${error.parts.what}`,
+      next: repeatAdvice(application),
+    };
+  }
+}
+
+function repeatAdvice(application: ClientApplication): string {
+  return `${rerunCommand()}${redirection(application)}   # once etcd serves again; see ${coordinator()} status`;
+}
+
+function redirection({ name, program }: ClientApplication): string {
+  return program === 'patroni' ? ` > ${name}.yml` : '';
+}

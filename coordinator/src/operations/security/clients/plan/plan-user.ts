@@ -1,0 +1,202 @@
+/** Plans what `certs client` does about the application's etcd user. */
+import { isDeepStrictEqual } from 'node:util';
+import { suggestedStageCommand } from '../../../../base/advice/apply-commands.js';
+import { shellQuote } from '../../../../base/advice/shell-quote.js';
+import {
+  coordinator,
+  rerunCommand,
+  rerunCommandWithArgument,
+} from '../../../../base/advice/suggested-commands.js';
+import { refuseHarm, type Warning, warning } from '../../../../base/advice/warning.js';
+import { Failure } from '../../../../base/failure.js';
+import type { EtcdAuthState } from '../../../../cluster/auth/auth-state.js';
+import type { UserUpdate } from '../../../../cluster/auth/managed-users.js';
+import { ownerOf, prefixesOf } from '../../../../cluster/auth/plan/users.js';
+import {
+  disconnectOverride,
+  findConflictsOfChange,
+  guardPatroniConflicts,
+  stepsAfterChange,
+} from '../../../../cluster/patroni/plan/conflicts.js';
+import type { PatroniObservation } from '../../../../cluster/patroni/plan/facts.js';
+import { scopePrefixOf } from '../../../../cluster/patroni/plan/patronictl.js';
+import type { ApplicationUser } from '../../../../store/ca/application-users.js';
+import type { Grant } from '../../../../store/state/records.js';
+import { type ClientApplication, logsInWithPassword } from './access.js';
+import {
+  checkSharedPrefixes,
+  defaultGrant,
+  isCovered,
+  refuseSharedDefault,
+  reservedNameProblem,
+  validatePrefixes,
+} from './grants.js';
+
+export interface UserRequest {
+  readonly prefixes?: readonly string[];
+  readonly newPassword?: boolean;
+  readonly disconnectClients?: boolean;
+}
+
+export interface UserFacts {
+  /** Undefined if etcd cannot be read. */
+  readonly access: EtcdAuthState | undefined;
+  /** Whether the state directory says that authentication is enabled. */
+  readonly isExpected: boolean;
+  readonly isBootstrapped: boolean;
+  readonly users: readonly ApplicationUser[];
+  /** Whether the application has a certificate that is not revoked. */
+  readonly isRenewal: boolean;
+  readonly memberNames: readonly string[];
+  /** Collected only if authentication is enabled. */
+  readonly patroni: PatroniObservation | undefined;
+}
+
+export type UserPlan =
+  /** `grant` is to be recorded. */
+  | { readonly kind: 'disabled' | 'unreachable'; readonly grant: Grant | undefined }
+  | { readonly kind: 'manual'; readonly roles: readonly string[] }
+  | ManagedUserPlan;
+
+export interface ManagedUserPlan {
+  readonly kind: 'managed';
+  readonly grant: Grant;
+  readonly isDefault: true | undefined;
+  readonly update: Required<UserUpdate>;
+  readonly warnings: readonly Warning[];
+  readonly patroniSteps: readonly string[];
+}
+
+export function planUser(application: ClientApplication, request: UserRequest, facts: UserFacts): UserPlan {
+  const { name } = application;
+  const { access, isExpected, isRenewal } = facts;
+  const { prefixes = [], newPassword = false } = request;
+  validatePrefixes(prefixes);
+  const given = prefixes.length === 0 ? undefined : [...new Set(prefixes)];
+  if (!(access?.enabled ?? isExpected)) {
+    if (newPassword) throw refusal('--new-password requires authentication', `${coordinator()} auth enable`);
+    return { kind: 'disabled', grant: given };
+  }
+  // Otherwise, the certificate would work between the start of etcd and the enabling of authentication.
+  if (!facts.isBootstrapped)
+    throw refusal(
+      'the topology sets authentication: true, so the cluster must exist before its applications',
+      `${suggestedStageCommand('bootstrap')}\n${rerunCommand()}`,
+    );
+  const owner = access && ownerOf(name, access);
+  const reserved = reservedNameProblem(name, facts.memberNames);
+  // A certificate that has this access already must stay renewable.
+  if (reserved !== undefined && (!isRenewal || owner === 'none'))
+    throw refusal(
+      `cannot issue a certificate for this name: ${reserved}`,
+      rerunCommandWithArgument(name, `${name}-app`),
+    );
+  if (access === undefined) return { kind: 'unreachable', grant: given };
+  if (owner !== 'operator')
+    return planManagedUser(application, { ...request, given }, facts, owner === 'none');
+  if (given !== undefined || newPassword)
+    throw refusal(
+      `the etcd user ${name} was created by hand, so the coordinator does not change it`,
+      `use another application name, or change that user with etcdctl: eval "$(${coordinator()} env)"`,
+    );
+  return { kind: 'manual', roles: access.users.find((user) => user.name === name)?.roles ?? [] };
+}
+
+function planManagedUser(
+  application: ClientApplication,
+  request: UserRequest & { readonly given: readonly string[] | undefined },
+  facts: UserFacts,
+  isNew: boolean,
+): ManagedUserPlan {
+  const { name } = application;
+  const { given, newPassword = false, disconnectClients = false } = request;
+  const recorded = facts.users.find(({ username }) => username === name);
+  const chosen = given ?? (recorded?.isDefault ? undefined : recorded?.grant);
+  const grant = chosen ?? defaultGrant(name, application.program);
+  const isChanged = !isDeepStrictEqual(grant, recorded?.grant);
+  const claims = claimsOfOthers(application, facts);
+  if (chosen === undefined && (isChanged || isNew)) refuseSharedDefault(name, prefixesOf(grant), claims);
+  const update = {
+    setsPassword: newPassword || recorded?.password === undefined,
+    revokesOtherPrefixes: given !== undefined || (recorded !== undefined && isChanged),
+    revokesRoot: grant !== 'root' && (recorded?.grant === 'root' || application.program === 'kube-apiserver'),
+  };
+  const inUse = isNew ? [] : prefixesOf(recorded?.grant ?? grant);
+  const withdrawn = grant === 'root' ? [] : inUse.filter((prefix) => !isCovered(prefix, grant));
+  const usesPassword = logsInWithPassword(application);
+  const conflicts = patroniConflicts(facts, {
+    mayAddUser: isNew || isChanged || update.setsPassword,
+    changesPasswordOf: usesPassword && update.setsPassword ? inUse : [],
+  });
+  const warnings = [
+    ...checkSharedPrefixes(given ?? [], claims),
+    ...checkWithdrawal(application, { withdrawn, grant }, facts, disconnectClients),
+    ...guardPatroniConflicts(conflicts, disconnectClients),
+  ];
+  if (application.program === 'kube-apiserver' && given !== undefined)
+    warnings.push(
+      warning(
+        'requested',
+        'without the root role, kube-apiserver cannot compact; set etcd.autoCompactionRetention',
+      ),
+    );
+  return {
+    kind: 'managed',
+    grant,
+    isDefault: chosen === undefined || undefined,
+    update,
+    warnings,
+    patroniSteps: stepsAfterChange(conflicts),
+  };
+}
+
+function claimsOfOthers({ name, program }: ClientApplication, { users, patroni }: UserFacts) {
+  const granted = users
+    .filter(({ username, isRevoked }) => username !== name && !isRevoked)
+    .flatMap(({ username, grant }) => prefixesOf(grant).map((prefix) => ({ owner: username, prefix })));
+  const running = program === 'patroni' ? [] : (patroni?.search.clusters ?? []);
+  return [...granted, ...running.map(({ prefix }) => ({ owner: 'a running Patroni', prefix }))];
+}
+
+function checkWithdrawal(
+  application: ClientApplication,
+  { withdrawn, grant }: { readonly withdrawn: readonly string[]; readonly grant: Grant },
+  { patroni }: UserFacts,
+  disconnectClients: boolean,
+): Warning[] {
+  if (withdrawn.length === 0) return [];
+  const keep = (prefixes: readonly string[]): string =>
+    rerunCommand(...prefixes.map((prefix) => `--prefix ${shellQuote(prefix)}`));
+  const lost = (logsInWithPassword(application) ? (patroni?.search.clusters ?? []) : [])
+    .map(({ prefix }) => scopePrefixOf(prefix))
+    .filter((prefix) => isCovered(prefix, withdrawn) && !isCovered(prefix, prefixesOf(grant)));
+  if (lost.length === 0)
+    return [
+      warning(
+        'requested',
+        `${application.name} loses access to ${withdrawn.join(', ')}; to keep it: ${keep(withdrawn)}`,
+      ),
+    ];
+  const harm = {
+    what: `a running Patroni would lose access to ${lost.join(', ')}, and demote its primary`,
+    next: keep(lost),
+  };
+  return [refuseHarm(harm, disconnectOverride(disconnectClients, 'withdraws the access anyway'))];
+}
+
+/** Only these conflicts concern a change of users. `status` and `check` report the others. */
+function patroniConflicts(
+  { patroni }: UserFacts,
+  change: { readonly mayAddUser: boolean; readonly changesPasswordOf: readonly string[] },
+) {
+  if (patroni === undefined || !change.mayAddUser) return [];
+  return findConflictsOfChange(patroni.search, {
+    before: patroni.etcd,
+    after: patroni.etcd,
+    ...change,
+  }).filter(({ id }) => id === 'changedPassword' || id === 'staleJwt');
+}
+
+function refusal(what: string, next: string): Failure {
+  return new Failure({ exit: 'refused', what, next });
+}
