@@ -135,6 +135,7 @@ export const jobSeconds: Readonly<Record<string, number>> = {
   'test/hosts/healing.test.ts': 140,
   'test/hosts/host-states.test.ts': 300,
   'test/hosts/incidents.test.ts': 160,
+  'test/hosts/isolation.test.ts': 330,
   'test/hosts/lost-cluster.test.ts': 150,
   'test/hosts/lost-coordinator.test.ts': 220,
   'test/hosts/lost-coordinator-host.test.ts': 300,

@@ -61,7 +61,10 @@ program
   .addOption(
     durationOption('--for <duration>', 'when the drain expires if the host does not return', parseLength),
   )
-  .option('--allow-downtime', 'accept that a cluster of one or two voters stops serving')
+  .option(
+    '--allow-downtime',
+    'accept that a cluster of one or two voters stops serving, or an old Patroni fails over',
+  )
   .addOption(
     new Option('--end', 'end the drain without a reboot').conflicts(['wait', 'for', 'allowDowntime']),
   )

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ManualPage } from '../support/manual/page.js';
 import { needs } from '../tools/needs.js';
-import { ClientApplication } from './lab/application.js';
+import { ClientApplication, writtenKeyPrefix } from './lab/application.js';
 import { uninstallEtcdAndTools } from './lab/etcd-packages.js';
 import { distributionOnly, type LabHost } from './lab/host.js';
 import { hostSuite } from './lab/host-suite.js';
@@ -50,7 +50,9 @@ coordinator apply -f cluster.yaml --converge --package etcd-agent_*.deb --recove
 
   /** Issues two certificates, revokes one, and starts the application with the other. */
   async function deployClients(host: LabHost): Promise<void> {
-    const issue = ['app', 'revoked'].map((name) => `rm -rf ${name}; coordinator certs client ${name}`);
+    const issue = ['app', 'revoked'].map(
+      (name) => `rm -rf ${name}; coordinator certs client ${name} --prefix ${writtenKeyPrefix}`,
+    );
     await replayShellBlock(host, `${issue.join('\n')}\ncoordinator certs revoke revoked --yes`);
     for (const client of ['app', 'revoked'])
       for (const name of ['ca.pem', 'client.pem', 'client-key.pem'])
@@ -78,7 +80,7 @@ coordinator apply -f cluster.yaml --converge --package etcd-agent_*.deb --recove
 
   async function exitCodeAs(client: string, operator: LabHost, member: LabHost): Promise<number | null> {
     const files = `--cacert ${client}/ca.pem --cert ${client}/client.pem --key ${client}/client-key.pem`;
-    const get = `cd /root; etcdctl ${files} --endpoints https://${member.address}:2379 --command-timeout 3s get key`;
+    const get = `cd /root; etcdctl ${files} --endpoints https://${member.address}:2379 --command-timeout 3s get ${writtenKeyPrefix}key`;
     return (await operator.run('bash', '-lc', get)).code;
   }
 

@@ -80,7 +80,7 @@ function defineTests(lab: Lab): void {
 
   test('after Patroni has demoted its primary, status is healthy and names the paused hosts', async () => {
     const out = join(runDir, 'patroni');
-    const { stdout } = await lab.expect(0, 'certs', 'client', 'patroni', '--for', 'patroni', '--out', out);
+    const { stdout } = await lab.expect(0, 'certs', 'client', 'db', '--for', 'patroni', '--out', out);
     cpSync(out, etcd0.path('/etc/patroni/etcd'), { recursive: true });
     await startPatroni(etcd0, stdout, 30);
     await waitForLockRenewal(etcd0);

@@ -13,12 +13,11 @@ import { hostSuite } from './lab/host-suite.js';
 import type { Lab } from './lab/lab.js';
 import { allHostNames, type HostName } from './lab/paths.js';
 import { PatroniHosts } from './lab/patroni-hosts.js';
-import { patroniSetup } from './lab/patroni-setup.js';
+import { setUpFromGuide, withoutAuthentication } from './lab/patroni-setup.js';
 import { type LabMirror, startLabMirror } from './lab/release-mirror.js';
 import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
 
 const installGuide = new ManualPage('docs/guides/install.md');
-const guide = new ManualPage('docs/guides/patroni.md');
 
 if (needs('etcd 3.6.18'))
   await hostSuite(uninstallEtcdAndTools, defineTests, {
@@ -81,19 +80,10 @@ function defineTests(lab: Lab): void {
   afterAll(() => mirror?.stop());
 
   test('two database clusters run on three etcd hosts', async () => {
-    for (const { text } of installGuide.steps('install-and-create-a-cluster')) await run(mirror.adapt(text));
-    for (const database of databases) {
-      const adapt = (block: string) => block.replaceAll('db1', database.scope);
-      const addresses = database.hosts.map(({ address }) => address).join(' ');
-      await run(adapt(guide.step('coordinator certs client').text));
-      if (database === db2) await run("sed -i 's/^etcd3:/&\\n  use_proxies: true/' db2.yml");
-      await run(adapt(guide.step('scp -r').text).replace('10.0.0.2 10.0.0.4', addresses));
-      for (const host of database.hosts) {
-        await replayShellBlock(host, adapt(patroniSetup(host)));
-        await database.waitForLog(host, /INFO: no action/);
-      }
-      await database.startWrites();
-    }
+    for (const { text } of installGuide.steps('install-and-create-a-cluster'))
+      await run(withoutAuthentication(mirror.adapt(text)));
+    await setUpFromGuide(operator, db1);
+    await setUpFromGuide(operator, db2, "sed -i 's/^etcd3:/&\\n  use_proxies: true/' db2.yml");
     await expectUndisturbed();
   });
 

@@ -1,5 +1,5 @@
 /**
- * Follows docs/guides/patroni.md with Debian 12's Patroni (db1) and the newest release (db2) on one etcd cluster. Then it
+ * Follows docs/guides/patroni.md with Debian 12's Patroni (db1) and the newest release (db2) on one open etcd cluster. Then it
  * runs each command that changes the cluster as its output says, while both databases take writes. The tests run in order.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -14,7 +14,7 @@ import { commandMsMax, type Lab } from './lab/lab.js';
 import { newestPatroni } from './lab/layers.js';
 import { fiveHostNames } from './lab/paths.js';
 import { PatroniHosts } from './lab/patroni-hosts.js';
-import { patroniSetup } from './lab/patroni-setup.js';
+import { setUpFromGuide, withoutAuthentication } from './lab/patroni-setup.js';
 import { type LabMirror, startLabMirror } from './lab/release-mirror.js';
 import { prepareOperatorHost, replayShellBlock } from './lab/replay.js';
 
@@ -59,8 +59,6 @@ function defineTests(lab: Lab): void {
   const coordinator = (args: string, exitCode = 0) => shell(`coordinator ${args}`, exitCode);
   const editTopology = (script: string) => operator.must('sed', '-i', script, '/root/cluster.yaml');
   const expectUndisturbed = () => Promise.all(databases.map((each) => each.expectUndisturbed()));
-  /** etcdctl would prompt for the password. */
-  const withPasswords = (text: string) => text.replace(/user add (\w+)/g, 'user add $1:secret-$1');
   const linesAfter = (output: string, title: RegExp) =>
     output
       .split(title)[1]!
@@ -91,10 +89,13 @@ function defineTests(lab: Lab): void {
       expect(step).toMatch(
         /^on every host of .*(set username|remove any username|set use_proxies|systemctl)/,
       );
-      if (step.includes('set username'))
+      if (step.includes('set username')) {
+        const file = `/var/lib/etcd-coordinator/admin/user-${database.scope}.json`;
+        const { password } = JSON.parse(await operator.must('cat', file));
         await database.editConfig(
-          `s/# username/username/; s/# password: .../password: secret-${database.scope}/`,
+          `s/# username/username/; s/\\(# \\)\\?password: [.0-9a-f]*$/password: ${password}/`,
         );
+      }
       if (step.includes('remove any username')) await database.editConfig('/^  username:/d; /^  password:/d');
       if (step.includes('set use_proxies')) await database.editConfig('s/^etcd3:/&\\n  use_proxies: true/');
       const command = /systemctl \w+ patroni/.exec(step)?.[0];
@@ -118,24 +119,16 @@ function defineTests(lab: Lab): void {
 
   test('the guide leads from three addresses to a leader and a replica', async () => {
     for (const { text } of installGuide.steps('install-and-create-a-cluster'))
-      await replayShellBlock(operator, mirror.adapt(text));
+      await replayShellBlock(operator, withoutAuthentication(mirror.adapt(text)));
     for (const database of databases) {
-      const adapt = (block: string) => block.replaceAll('db1', database.scope);
-      const addresses = database.hosts.map(({ address }) => address);
-      await replayShellBlock(operator, adapt(guide.step('coordinator certs client').text));
+      await setUpFromGuide(operator, database);
       await replayShellBlock(
         operator,
-        adapt(guide.step('scp -r').text).replace('10.0.0.2 10.0.0.4', addresses.join(' ')),
+        guide.step('rm -rf db1 db1.yml').text.replaceAll('db1', database.scope),
       );
-      for (const host of database.hosts) {
-        await replayShellBlock(host, adapt(patroniSetup(host)));
-        await database.waitForLog(host, /INFO: no action/);
-      }
-      await replayShellBlock(operator, adapt(guide.step('rm -rf db1 db1.yml').text));
       for (const host of [operator, ...database.hosts])
         expect(await host.must('find', '/root', '-name', 'client-key.pem')).toBe('');
       expect(await database.shell('patronictl list')).toMatch(/Leader[\s\S]*Replica/);
-      await database.startWrites();
     }
     expect(await db1.shell('patroni --version')).toContain('3.0.2');
     expect(await db2.shell('patroni --version')).toContain(newestPatroni);
@@ -206,13 +199,10 @@ function defineTests(lab: Lab): void {
     await expectUndisturbed();
   });
 
-  test('auth enable is refused until Patroni is paused, and its steps do not disturb PostgreSQL', async () => {
-    await replayShellBlock(operator, withPasswords(guide.step('etcdctl user add db1').text));
-    const grants = linesAfter(await coordinator('auth enable --yes', 6), /next:/).slice(0, -1);
-    expect(grants.join('\n')).toContain('--prefix=true /service/db2/');
-    await replayShellBlock(operator, withPasswords(grants.join('\n')));
-
-    expect(await followRefusal('auth enable --yes')).toContain('/service/db1/ (etcd1 3.0.2, etcd3 3.0.2)');
+  test('auth enable creates the users, and its steps do not disturb PostgreSQL', async () => {
+    const output = await coordinator('auth enable --yes', 3);
+    expect(await coordinator('auth enable --yes', 6)).toContain('/service/db1/ (etcd1 3.0.2, etcd3 3.0.2)');
+    for (const step of output.match(/(?<=^next: ).*/gm)!) await follow(step);
     expect(await coordinator('auth status')).toContain('authentication is enabled');
     await expectUndisturbed();
   });
@@ -222,6 +212,18 @@ function defineTests(lab: Lab): void {
     await expectUndisturbed();
     await editTopology('s/version: 3.6.18/version: 3.7.5/');
     expect(await followRefusal(converge)).not.toContain('db2');
+    await expectUndisturbed();
+  });
+
+  test('status reports the older Patroni, and a drain waits for it', async () => {
+    expect(await coordinator('status', 3)).toMatch(
+      /\/service\/db1\/ \(etcd1 3\.0\.2, etcd3 3\.0\.2\): older than/,
+    );
+    expect(await shell('etcd-agent drain --wait 2s', 6)).toContain('/service/db1/ is older than');
+  });
+
+  test('a new password needs a pause, and its steps do not disturb PostgreSQL', async () => {
+    await followRefusal('certs client db2 --new-password');
     await expectUndisturbed();
   });
 

@@ -1,5 +1,5 @@
 /**
- * Runs Debian's PostgreSQL and Patroni, in a unit that requires etcd.service, and migrates it to the settings that
+ * Runs Debian's PostgreSQL and Patroni, in a unit that requires etcd.service, and migrates it from an open etcd to the settings that
  * `certs client` prints. Patroni must never demote PostgreSQL, which would restart it. The tests run in order.
  */
 
@@ -18,10 +18,8 @@ import { runDir } from './lab/paths.js';
 import { patroniFile, renewLocksDuring, runSql, startPatroni, waitForLockRenewal } from './lab/patroni.js';
 import { mainPid, probeEquals, unitProperty, waitForNewPid } from './lab/services.js';
 
-const password = 'not-a-secret';
-
 await hostSuite(installEtcdctl, defineTests, {
-  // The Patroni of Debian 13 does not start if it has credentials while authentication is disabled.
+  // With authentication, Debian 12's etcd does not endanger an old Patroni.
   release: 'bookworm',
   equip: (name) =>
     name === 'etcd0' ? { ...agentFromPackage, layers: ['patroni', 'agent'] } : agentFromPackage,
@@ -52,7 +50,7 @@ function defineTests(lab: Lab): void {
 
   /** Runs a step that `migrate` printed. The lab's Patroni unit is `db`. */
   async function follow(step: string): Promise<void> {
-    if (step.includes('certs client')) return deployClientSettings();
+    if (step.includes('certs client')) return deployClientSettings(step);
     const command = step.replace(/^on every host of .*(systemctl \w+) patroni.*/, '$1 db');
     const run = () => etcd0.must('env', `PATRONICTL_CONFIG_FILE=${patroniFile}`, 'sh', '-ec', command);
     if (step.startsWith('patronictl list')) {
@@ -62,14 +60,12 @@ function defineTests(lab: Lab): void {
     await insertRow();
   }
 
-  async function deployClientSettings(): Promise<void> {
+  async function deployClientSettings(step: string): Promise<void> {
     const out = join(runDir, 'patroni');
-    const issued = await lab.expect(0, 'certs', 'client', 'patroni', '--for', 'patroni', '--out', out);
+    const args = /certs client .*(?= > db\.yml)/.exec(step)![0].split(' ');
+    const { stdout: settings } = await lab.expect(0, ...args, '--out', out);
     cpSync(out, etcd0.path('/etc/patroni/etcd'), { recursive: true });
-    const settings = issued.stdout
-      .replace(/^ {2}# (username: .*)$/m, '  $1')
-      .replace(/^ {2}# password: .*$/m, `  password: ${password}`);
-    expect(settings).toContain(`password: ${password}`);
+    expect(settings).toContain('username: db');
     etcd0.write(patroniFile, readFileSync(etcd0.path(patroniFile), 'utf8').replace(sourceSettings, settings));
     await etcd0.must('chown', '-R', 'postgres:', '/etc/patroni');
   }
@@ -146,26 +142,13 @@ function defineTests(lab: Lab): void {
     expect(await primary()).toEqual(firstPrimary);
   });
 
-  test('enabling authentication is refused until etcd has a user for Patroni, and PostgreSQL then stays writable', async () => {
-    const refused = await lab.coordinator(['auth', 'enable', '--yes']);
-    expect(refused.code).toBe(6);
-    expect(refused.stderr).toContain('patroni: etcd has no user patroni');
-    await etcdctl(['user', 'add', `patroni:${password}`]);
-    await etcdctl(['role', 'add', 'patroni']);
-    await etcdctl(['role', 'grant-permission', 'patroni', 'readwrite', '--prefix=true', '/service/']);
-    await etcdctl(['user', 'grant-role', 'patroni', 'patroni']);
-    const enabled = await lab.coordinator(['auth', 'enable', '--yes', '--disconnect-clients']);
-    expect(enabled, enabled.stderr).toMatchObject({ code: 0 });
-    await expectWritable();
-  });
-
   test('PostgreSQL stays writable during a CA rotation', async () => {
     const rotated = lab.coordinator(['certs', 'rotate-ca', '--yes']);
     while ((await Promise.race([rotated, sleep(2_000)])) === undefined) await insertRow();
     await expectWritable();
     const { code, stderr } = await rotated;
     expect(code, stderr).toBe(0);
-    expect(stderr).toContain('applications that need new certificates: patroni');
+    expect(stderr).toContain('applications that need new certificates: db');
     await waitForHealthyCluster(lab);
   });
 }

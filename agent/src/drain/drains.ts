@@ -6,7 +6,9 @@ import type { HealAssessment } from '../heal/assessment.js';
 import { votersForLock } from '../heal/execute/membership-calls.js';
 import type { Healer } from '../heal/healer.js';
 import { observeTimeoutMs } from '../heal/observe/cluster/etcd-clients.js';
+import { checkPatroni } from '../heal/observe/patroni-watch.js';
 import { localMemberId } from '../heal/plan/conditions.js';
+import { describePatroniRisk } from '../heal/plan/maintenance-facts.js';
 import type { AgentHost, AgentSpecEntry } from '../host/agent-host.js';
 import type { DrainRecord } from '../host/state/drain-record.js';
 import { membershipLock, withClusterLock } from '../member/cluster-lock.js';
@@ -48,6 +50,14 @@ export class Drains {
     if (first === undefined) return blocked('the agent has no member configuration');
     const plan = this.plan(first, request);
     if (plan.kind !== 'ready') return plan;
+    const subject = { ...first, credentials: this.healer.credentials };
+    const stopsMember = first.observed.own.kind === 'answers' && !request.allowsDowntime;
+    const risk = stopsMember ? describePatroniRisk(await checkPatroni(this.host, subject)) : undefined;
+    if (risk !== undefined)
+      return blocked(
+        risk,
+        'upgrade Patroni, or run "patronictl pause --wait" until this host is back; --allow-downtime accepts the risk',
+      );
     return this.reconciler.mutex.run(() => {
       // A colleague's work may depend on the earlier drain, so a repetition never shortens it.
       const earlier = this.record.current();

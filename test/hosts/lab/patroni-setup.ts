@@ -28,3 +28,28 @@ export function patroniSetup({ address }: LabHost): string {
     .map((command) => guide.step(command).text)
     .join('');
 }
+
+/** Follows the guide's first section from the coordinator's host, and starts the writes. `edit` runs before the files are copied. */
+export async function setUpFromGuide(
+  operator: LabHost,
+  database: PatroniHosts,
+  edit = 'true',
+): Promise<void> {
+  const guide = new ManualPage('docs/guides/patroni.md');
+  const run = (host: LabHost, block: string) =>
+    replayShellBlock(host, block.replaceAll('db1', database.scope));
+  const addresses = database.hosts.map(({ address }) => address).join(' ');
+  await run(operator, guide.step('coordinator certs client').text);
+  await run(operator, edit);
+  await run(operator, guide.step('scp -r').text.replace('10.0.0.2 10.0.0.4', addresses));
+  for (const host of database.hosts) {
+    await run(host, patroniSetup(host));
+    await database.waitForLog(host, /INFO: no action/);
+  }
+  await database.startWrites();
+}
+
+/** Edits the installation guide's commands, so that Debian's Patroni runs on an open cluster as with 0.6.0. */
+export function withoutAuthentication(block: string): string {
+  return block.replace(/^coordinator apply /m, "sed -i '/^authentication:/d' cluster.yaml\n$&");
+}

@@ -63,7 +63,7 @@ from patroni.dcs.etcd3 import Etcd3
 
 file, member, stop = sys.argv[1:]
 settings = yaml.safe_load(open(file))['etcd3']
-settings.update(hosts=[member], use_proxies=True, name='db0', ttl=600, loop_wait=5, retry_timeout=240)
+settings.update(hosts=[member], use_proxies=True, namespace='/service/db/', name='db0', ttl=600, loop_wait=5, retry_timeout=240)
 
 # An exception in a thread would not change the exit code.
 threading.excepthook = lambda failure: print(repr(failure.exc_value), flush=True)

@@ -1,11 +1,19 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { test } from 'vitest';
 import { etcdctl } from '../loopback/etcd-access.js';
 import { GuideReplay, yes } from './guide-replay.js';
 
 export function defineRoutineGuideTests(): void {
-  const replay = new GuideReplay(['slow', 'settings', 'manual-stages', 'install', 'uninstall', 'patroni']);
+  const replay = new GuideReplay([
+    'slow',
+    'settings',
+    'manual-stages',
+    'install',
+    'uninstall',
+    'patroni',
+    'authentication',
+  ]);
 
   test('a cluster is inspected, and its file is applied', async () => {
     await replay.run('slow', 'status');
@@ -23,15 +31,11 @@ export function defineRoutineGuideTests(): void {
     await replay.run('manual-stages', 'bootstrap --reset', { more: yes, code: 6 });
   });
 
-  test('a Patroni cluster gets a certificate and its own user', async () => {
+  test('an open cluster gets authentication, and each application its own user', async () => {
     const { cluster, nodes } = replay.world;
-    const guide = replay.page('patroni');
     const run = (...args: string[]) => etcdctl(cluster, nodes[0]!, args);
     const out = join(cluster.dir, 'db1');
     const issue = ['certs', 'client', 'db1', '--for', 'patroni', '--out', out];
-    guide.step('cat db1.yml').expectOutput((await cluster.must(issue)).stdout);
-    // The page deletes the key, and says that a renewal still works.
-    rmSync(out, { recursive: true });
     await cluster.must(issue);
 
     // These are the keys of a running Patroni.
@@ -49,18 +53,27 @@ export function defineRoutineGuideTests(): void {
     await run('put', '/service/db1/config', '{"failsafe_mode":true}');
     await replay.run('patroni', 'check --verbose');
 
-    // etcdctl would prompt for the password.
-    for (const command of guide.step('etcdctl user add db1').commands.slice(1))
-      await run(...command.replace('user add db1', '$&:secret').split(' ').slice(1));
-    await replay.run('patroni', 'auth enable --dry-run', { code: 6 });
+    await replay.run('authentication', 'certs client app --prefix /orders/');
+    await replay.run('authentication', 'auth enable', { more: yes, code: 3 });
     await run('put', '/service/db1/config', '{"failsafe_mode":true,"pause":true}');
-    await replay.run('patroni', 'auth enable', { more: yes });
-    expect((await cluster.must(['auth', 'status'])).stdout).toContain('authentication is enabled');
+    await cluster.must(['auth', 'enable', '--yes']);
+    await replay.run('authentication', 'certs client billing');
+    await replay.run('authentication', 'auth status');
+    await replay.run('authentication', 'certs client billing --prefix /billing/ --prefix /invoices/');
+
+    // The page deletes the key, and says that a renewal still works.
+    rmSync(out, { recursive: true });
+    replay
+      .page('patroni')
+      .step('cat db1.yml')
+      .expectOutput((await cluster.must(issue)).stdout);
   });
 
   replay.testCoverage([
     // The test above, with --out.
     'certs client db1 --for patroni > db1.yml',
+    // test/integration/isolation.test.ts.
+    'certs client db1 --for patroni --new-password > db1.yml',
     // test/hosts/readme.test.ts.
     'template 10.0.0.1 10.0.0.2 10.0.0.3 --name prod --for patroni > cluster.yaml',
     'apply -f cluster.yaml --converge --package etcd-agent_*.deb --recovery-file recovery.txt',

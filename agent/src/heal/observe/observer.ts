@@ -16,7 +16,6 @@ import { activeConditions } from '../plan/conditions.js';
 import type { NodeDnsLookup } from '../plan/guards/dns-rules.js';
 import { isDefragDue, isRoutineInterruptionDue } from '../plan/maintenance/defrag-rules.js';
 import { isNearQuota } from '../plan/maintenance/quota-rules.js';
-import type { PatroniRisk } from '../plan/maintenance-facts.js';
 import type { ObservedState } from '../plan/observed-state.js';
 import type { HealStep } from '../plan/step.js';
 import { AccessReader } from './checks/access-reader.js';
@@ -252,18 +251,10 @@ export class Observer {
     return { observation, observed: await this.withTransferFacts(complete, poll) };
   }
 
-  private withPatroniRisk(
-    observed: ObservedState,
-    { spec, observation, credentials }: LatencyPoll,
-  ): ObservedState {
+  private withPatroniRisk(observed: ObservedState, poll: LatencyPoll): ObservedState {
     const { maintenance } = observed;
     if (maintenance === undefined || !isRoutineInterruptionDue(observed)) return observed;
-    const endpoint = observation.endpoints.find(({ node }) => node === spec.node)?.admin?.endpoint;
-    const patroni: PatroniRisk =
-      endpoint === undefined || credentials === undefined
-        ? { kind: 'checking' }
-        : this.patroni.observe(maintenance.members, { endpoint, ...credentials });
-    return { ...observed, maintenance: { ...maintenance, patroni } };
+    return { ...observed, maintenance: { ...maintenance, patroni: this.patroni.observe(poll) } };
   }
 
   /** Adds what a leader needs to choose its successor, if it is slow, being repaired or due for defragmentation. */

@@ -1,10 +1,9 @@
 import type { ApplicationFacts } from '@etcd-agent/etcd';
 import { expect, test } from 'vitest';
 import type { AgentHost } from '../../host/agent-host.js';
-import type { MemberDbSize } from '../plan/maintenance-facts.js';
 import { PatroniWatch } from './patroni-watch.js';
 
-const connection = { endpoint: 'https://etcd:2379', ca: '', cert: '', key: '' };
+const credentials = { ca: '', cert: '', key: '' };
 
 function factsOf(version: string, isPaused = false, isAuthEnabled = true) {
   const cluster = { prefix: '/service/db/', isPaused, members: [{ name: 'pg', version, hosts: [] }] };
@@ -18,7 +17,9 @@ function setUp(readApplications: AgentHost['readApplications'], version = '3.6.1
     { clock: { monotonicMs: () => time.nowMs } as AgentHost['clock'], readApplications },
     resolve,
   );
-  return { time, searched, observe: () => watch.observe([{ version } as MemberDbSize], connection) };
+  const endpoints = [{ node: 'n0', status: { version }, admin: { endpoint: 'https://n0:2379' } }] as never;
+  const observe = () => watch.observe({ spec: { node: 'n0' }, observation: { endpoints }, credentials });
+  return { time, searched, observe };
 }
 
 test.each([
@@ -41,5 +42,8 @@ test('a failed search is not an absence of Patroni, and an etcd that needs no lo
   observe();
   await searched;
   expect(observe()).toEqual({ kind: 'unreadable', why: 'no leader' });
-  expect(setUp(failing, '3.4.23').observe()).toEqual({ kind: 'checked', endangered: [] });
+  const old = setUp(failing, '3.4.23');
+  old.observe();
+  await old.searched;
+  expect(old.observe()).toEqual({ kind: 'checked', endangered: [] });
 });

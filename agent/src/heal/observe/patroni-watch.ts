@@ -1,4 +1,4 @@
-/** Finds the Patroni clusters that an interruption of a member endangers. The search never delays an observation. */
+/** Finds the Patroni clusters that an interruption of a member endangers. */
 import {
   compareVersions,
   type EtcdConnection,
@@ -8,12 +8,45 @@ import {
   renewalRequiresLogin,
 } from '@etcd-agent/etcd';
 import type { AgentHost } from '../../host/agent-host.js';
-import type { MemberDbSize, PatroniRisk } from '../plan/maintenance-facts.js';
+import type { PatroniRisk } from '../plan/maintenance-facts.js';
+import type { ClusterObservation } from './cluster/observe-cluster.js';
 
 const refreshMs = 20_000;
 const resultMsMax = 60_000;
-const searchMsMax = 10_000;
+const searchMsMax = 5_000;
+/** Assumed for a member that does not respond, because a newer request could crash it. */
+const oldestSupported: EtcdVersion = { major: 3, minor: 3, patch: 0, text: '3.3.0' };
 
+interface Subject {
+  readonly spec: { readonly node: string };
+  readonly observation: Pick<ClusterObservation, 'endpoints'>;
+  readonly credentials: Omit<EtcdConnection, 'endpoint' | 'deadlineMs'> | undefined;
+}
+
+/** Never rejects. */
+export async function checkPatroni(
+  host: Pick<AgentHost, 'readApplications'>,
+  { spec, observation: { endpoints }, credentials }: Subject,
+): Promise<Exclude<PatroniRisk, { kind: 'checking' }>> {
+  const versions = endpoints.map(({ status }) => parseEtcdVersion(status?.version ?? '') ?? oldestSupported);
+  if (!renewalRequiresLogin(versions)) return { kind: 'checked', endangered: [] };
+  const endpoint = endpoints.find(({ node }) => node === spec.node)?.admin?.endpoint;
+  if (endpoint === undefined || credentials === undefined)
+    return { kind: 'unreadable', why: 'the agent is not connected to its member' };
+  const [oldest = oldestSupported] = versions.toSorted(compareVersions);
+  try {
+    const connection = { endpoint, ...credentials, deadlineMs: searchMsMax };
+    const { isAuthEnabled, patroni } = await host.readApplications(connection, oldest);
+    const endangered = patroni.clusters.filter(
+      ({ isPaused, members }) => isAuthEnabled && !isPaused && members.some(predatesPatroniFixes),
+    );
+    return { kind: 'checked', endangered: endangered.map(({ prefix }) => prefix) };
+  } catch (error) {
+    return { kind: 'unreadable', why: (error as Error).message };
+  }
+}
+
+/** Runs `checkPatroni` in the background, so that it never delays an observation. */
 export class PatroniWatch {
   private last: { readonly risk: PatroniRisk; readonly atMs: number } | undefined;
   private isSearching = false;
@@ -23,27 +56,16 @@ export class PatroniWatch {
     private readonly onResult: () => void,
   ) {}
 
-  observe(members: readonly MemberDbSize[], connection: Omit<EtcdConnection, 'deadlineMs'>): PatroniRisk {
-    const versions = members.flatMap(({ version }) => parseEtcdVersion(version) ?? []).sort(compareVersions);
-    const [oldest] = versions;
-    if (oldest === undefined || !renewalRequiresLogin(versions)) return { kind: 'checked', endangered: [] };
+  observe(subject: Subject): PatroniRisk {
     const { last } = this;
     const ageMs = this.host.clock.monotonicMs() - (last?.atMs ?? Number.NEGATIVE_INFINITY);
-    if (ageMs >= refreshMs && !this.isSearching) void this.search(connection, oldest);
+    if (ageMs >= refreshMs && !this.isSearching) void this.search(subject);
     return last !== undefined && ageMs < resultMsMax ? last.risk : { kind: 'checking' };
   }
 
-  private async search(connection: Omit<EtcdConnection, 'deadlineMs'>, oldest: EtcdVersion): Promise<void> {
+  private async search(subject: Subject): Promise<void> {
     this.isSearching = true;
-    const risk = await this.host.readApplications({ ...connection, deadlineMs: searchMsMax }, oldest).then(
-      ({ isAuthEnabled, patroni }): PatroniRisk => ({
-        kind: 'checked',
-        endangered: patroni.clusters
-          .filter(({ isPaused, members }) => isAuthEnabled && !isPaused && members.some(predatesPatroniFixes))
-          .map(({ prefix }) => prefix),
-      }),
-      ({ message }: Error): PatroniRisk => ({ kind: 'unreadable', why: message }),
-    );
+    const risk = await checkPatroni(this.host, subject);
     this.last = { risk, atMs: this.host.clock.monotonicMs() };
     this.isSearching = false;
     this.onResult();

@@ -1,5 +1,5 @@
 /** The part of the observed state that the maintenance rules read, and the size thresholds that they share. */
-import type { MemberId } from '@etcd-agent/etcd';
+import { fixedPatroniReleases, type MemberId } from '@etcd-agent/etcd';
 import { type MaintenancePolicy, thresholds } from '@etcd-agent/protocol';
 import type { PrefixReport } from './prefix-report.js';
 
@@ -36,6 +36,16 @@ export type PatroniRisk =
   | { readonly kind: 'checking' }
   | { readonly kind: 'unreadable'; readonly why: string }
   | { readonly kind: 'checked'; readonly endangered: readonly string[] };
+
+/** Returns why a member must not stop, or undefined if it may. */
+export function describePatroniRisk(risk: Exclude<PatroniRisk, { kind: 'checking' }>): string | undefined {
+  if (risk.kind === 'unreadable') return `cannot check the Patroni clusters: ${risk.why}`;
+  const [first] = risk.endangered;
+  return (
+    first &&
+    `Patroni cluster ${first} is older than ${fixedPatroniReleases}, and can demote its primary if a member stops`
+  );
+}
 
 export interface MemberDbSize {
   readonly id: MemberId;

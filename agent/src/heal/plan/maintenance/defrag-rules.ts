@@ -12,7 +12,6 @@ import {
   defragBytesNeeded,
   defragDefect,
   defragMsMax,
-  fixedPatroniReleases,
   isDefragPauseNoticeable,
   laggingMembers,
   quorum,
@@ -25,7 +24,12 @@ import {
   type WaitCause,
 } from '@etcd-agent/protocol';
 import { blockingDrain, otherJoiningMembers } from '../guards/guards.js';
-import { type MemberDbSize, reclaimableBytes, significantChangeBytes } from '../maintenance-facts.js';
+import {
+  describePatroniRisk,
+  type MemberDbSize,
+  reclaimableBytes,
+  significantChangeBytes,
+} from '../maintenance-facts.js';
 import type { ObservedState } from '../observed-state.js';
 import { type HealOutcome, noAction, reportOutcome, stepOutcome } from '../step.js';
 import { isFirstHealthyVoter } from './cluster-rules.js';
@@ -297,14 +301,8 @@ function absenceBlocker(scope: MaintenanceScope): Blocker {
 function patroniBlocker({ facts: { patroni } }: MaintenanceScope, need: DefragNeed): Blocker {
   if (need !== 'routine' || patroni === undefined) return undefined;
   if (patroni.kind === 'checking') return ['turn', 'checking the Patroni clusters'];
-  if (patroni.kind === 'unreadable')
-    return ['oldPatroni', `cannot check the Patroni clusters: ${patroni.why}`];
-  const [first] = patroni.endangered;
-  if (first === undefined) return undefined;
-  return [
-    'oldPatroni',
-    `Patroni cluster ${first} is older than ${fixedPatroniReleases}, and can demote its primary if a member stops; upgrade or pause it`,
-  ];
+  const reason = describePatroniRisk(patroni);
+  return reason === undefined ? undefined : ['oldPatroni', reason];
 }
 
 /** Followers go in the order of their names, and the leader goes last. */

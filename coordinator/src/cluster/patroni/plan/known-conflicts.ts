@@ -180,7 +180,7 @@ export const knownConflicts = {
     text: `with JWT tokens, an unpaused Patroni before 3.2.0 demotes its primary when any etcd user or role changes; upgrade it to ${recommendedPatroniReleases}`,
     before: (clusters, { mayAddUser }) => (mayAddUser ? pause(clusters) : []),
     after: (clusters, { mayAddUser }) =>
-      mayAddUser ? patronictlCommands('resume --wait', prefixesOf(clusters)) : [],
+      mayAddUser ? [onHosts(clusters, 'systemctl restart patroni'), ...resume(clusters)] : [],
   },
   abortedRenewal: {
     severity: 'warning',
