@@ -3,8 +3,16 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { pasteCommand } from '../support/advice.js';
-import { clusterForTest, expectExit, type TestCluster, testCluster, waitFor } from '../support/index.js';
+import {
+  clusterForTest,
+  expectExit,
+  runProgram,
+  type TestCluster,
+  testCluster,
+  waitFor,
+} from '../support/index.js';
 import { mockSsh } from '../support/mock-ssh.js';
+import { previousRelease, releasedPrograms } from '../support/releases.js';
 import { needs } from '../tools/needs.js';
 import { pausePatroni, registerPatroni, TestApplication } from '../worlds/loopback/applications.js';
 import { UpgradeWorld } from '../worlds/loopback/upgrades.js';
@@ -92,6 +100,22 @@ describe.runIf(needs('etcd 3.6.18'))(
       expect((await db1.issue()).stdout).toContain(`password: ${db1.password}`);
       expect(storedKey(cluster)).toBeUndefined();
     });
+
+    test.runIf(needs(`release ${previousRelease}`))(
+      '0.6.0 still works with the state directory and the users',
+      async () => {
+        const { coordinator } = await releasedPrograms(previousRelease);
+        for (const args of [
+          ['auth', 'status'],
+          ['certs', 'client', 'db1'],
+        ])
+          expectExit(
+            await runProgram(process.execPath, [coordinator, '--state', cluster.stateDir, ...args]),
+            0,
+          );
+        expect((await db1.issue()).stdout).toContain(`password: ${db1.password}`);
+      },
+    );
 
     test('a missing key changes nothing, a changed key needs a confirmation, and the commands update a stored key', async () => {
       expectExit(await apply(cluster, '--yes'), 0);

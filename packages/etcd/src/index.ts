@@ -188,7 +188,6 @@ export {
   singleKeyRange,
 } from './keys/key-range.js';
 export { decodeLatin1, decodeUtf8, formatKey } from './keys/key-text.js';
-export { LeasedKeyReader } from './keys/leased-key-reader.js';
 export * as kubernetes from './kubernetes/index.js';
 export { defaultRegistryRoots } from './kubernetes/key-layout.js';
 export { type HistogramTotals, type LatencyMetrics, parseLatencyMetrics } from './latency-metrics.js';
@@ -230,6 +229,7 @@ export {
   patroniPrefix,
   stolonKeyOfKeeper,
 } from './review/applications.js';
+export { LeasedKeyReader } from './review/leased-key-reader.js';
 export {
   leasedKeyBytes,
   leasedKeyBytesMax,

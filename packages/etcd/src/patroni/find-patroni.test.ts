@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { EtcdError } from '../client/admin.js';
-import { LeasedKeyReader } from '../keys/leased-key-reader.js';
+import { LeasedKeyReader } from '../review/leased-key-reader.js';
 import { leasedKeysMax } from '../review/scan-snapshot.js';
 import { findPatroniClusters } from './find-patroni.js';
 

@@ -1,8 +1,8 @@
 /** Finds the Patroni clusters in a running etcd. */
 
 import { decodeLatin1, formatKey } from '../keys/key-text.js';
-import type { LeasedKeyReader } from '../keys/leased-key-reader.js';
 import { parseJsonObject, patroniPrefix } from '../review/applications.js';
+import type { LeasedKeyReader } from '../review/leased-key-reader.js';
 
 export interface PatroniMember {
   readonly name: string;

@@ -3,7 +3,7 @@ import { isAuthEnabled } from '../client/auth-client.js';
 import { listLeases, readRange } from '../client/read-range.js';
 import { type EtcdConnection, openRpc, type RpcChannelFactory } from '../client/rpc.js';
 import { singleKeyRange } from '../keys/key-range.js';
-import { LeasedKeyReader } from '../keys/leased-key-reader.js';
+import { LeasedKeyReader } from '../review/leased-key-reader.js';
 import type { EtcdVersion } from '../versions/versions.js';
 import { findPatroniClusters, type PatroniSearch } from './find-patroni.js';
 

@@ -8,7 +8,12 @@ test('the dry run, the plan and the question of --reboot say that the host reboo
   const cluster = await runningCluster();
   cluster.keys.set('/service/db/members/pg1', patroniRegistration('4.1.6', '10.0.0.11'));
   cluster.keys.set('/service/db/leader', 'pg1');
-  cluster.etcd = { isOn: async () => false, users: async () => [], needsPasswords: () => false };
+  cluster.etcd = {
+    isOn: async () => false,
+    users: async () => [],
+    roles: async () => [],
+    needsPasswords: () => false,
+  };
   cluster.node('n1').handlers['dns.resolve'] = () => ({ lookups: [], local: [] });
   const flags = { nodes: ['n1'], reboot: true, allowDowntime: true } as unknown as CliOptions<'restart'>;
   const { document, notes } = await restartHandler(cluster.context, { ...flags, dryRun: true });

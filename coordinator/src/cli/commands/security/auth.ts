@@ -90,7 +90,7 @@ async function authSwitch(
   if (kind === 'declined') throw declinedFailure();
   const { hostSteps, patroniConflicts: conflicts = [] } = plan;
   const isDone = kind === 'done' && hostSteps === undefined;
-  const key = observed.maintenance.cluster.topology.authentication;
+  const key = observed.topology.authentication;
   const view: CommandView = {
     document: {
       kind: 'AccessControl',

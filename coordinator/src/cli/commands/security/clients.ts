@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { recommendedPatroniReleases } from '@etcd-agent/etcd';
 import { readCertificate } from '@etcd-agent/pki';
+import { stringify } from 'yaml';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { warningText } from '../../../base/advice/warning.js';
@@ -65,8 +66,9 @@ export async function certsClientHandler(
         )
       : [];
   const { serial, notAfter, subject } = readCertificate(issued.certificate);
-  const settings =
-    program === undefined ? undefined : clientConfigSnippet(program, name, endpoints, password);
+  // Patroni reads YAML 1.1, in which names such as `no` and `1_000` are not strings.
+  const login = password && stringify({ username: name, password }, { version: '1.1' });
+  const settings = program === undefined ? undefined : clientConfigSnippet(program, name, endpoints, login);
   const hasPasswordFile = password !== undefined && program !== 'patroni';
   const files = Object.entries({
     ...clientTlsFileNames,

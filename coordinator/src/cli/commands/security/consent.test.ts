@@ -23,6 +23,7 @@ async function setUp() {
       action: 'test',
       observe: async () => ({
         access: {},
+        topology: {},
         connections: { failures: [] },
         maintenance: { cluster: { state } },
       }),

@@ -48,7 +48,7 @@ export interface AuthRisk {
   readonly next: string;
 }
 
-export type AuthTopology = {
+export type AuthTopology = Pick<Topology, 'authentication'> & {
   readonly etcd: Pick<Topology['etcd'], 'options'>;
   readonly pkiSettings: Pick<Topology['pkiSettings'], 'own'>;
 };
@@ -87,7 +87,7 @@ export function authRisks(versions: readonly EtcdVersion[], { etcd, pkiSettings 
 
 /** Throws Failure if `authentication: true` could not protect a new cluster. Otherwise, returns the remaining risks. */
 export function checkFirstAuthentication(
-  topology: AuthTopology & Pick<Topology, 'authentication'>,
+  topology: AuthTopology,
   version: EtcdVersion | undefined,
 ): AuthRisk[] {
   if (topology.authentication !== true || version === undefined) return [];

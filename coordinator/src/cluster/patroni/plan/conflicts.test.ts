@@ -199,6 +199,12 @@ test('JWT tokens endanger Patroni before 3.2.0, which an adoption therefore paus
   expect(summary([patroniOf(['3.2.0'])], jwt)).toEqual([]);
   const search = { clusters: [patroniOf(['3.0.2'])], problem: null };
   expect(findPatroniConflicts(search, { before: jwt, after: jwt, mayAddUser: true })).toMatchObject([
-    { before: ['patronictl pause --wait db'], after: ['patronictl resume --wait db'] },
+    {
+      before: ['patronictl pause --wait db'],
+      after: expect.arrayContaining([
+        expect.stringContaining('restart patroni'),
+        'patronictl resume --wait db',
+      ]),
+    },
   ]);
 });

@@ -301,7 +301,12 @@ describe('retirement', () => {
 it('a change that keeps an older Patroni from starting is refused, or with the override names its members', async () => {
   cluster.setAll({ version: '3.6.18', installedVersion: '3.6.18' });
   cluster.keys.set('/service/db/members/pg1', patroniRegistration('3.0.2'));
-  cluster.etcd = { isOn: async () => true, users: async () => [], needsPasswords: () => false };
+  cluster.etcd = {
+    isOn: async () => true,
+    users: async () => [],
+    roles: async () => [],
+    needsPasswords: () => false,
+  };
   const conflict = expect.stringMatching(/\(pg1 3.0.2\).*cannot start again/);
   await expect(apply(tuned)).rejects.toThrow('can demote a PostgreSQL primary');
   cluster.keys.set('/service/db/config', '{"pause":true}');
@@ -315,7 +320,12 @@ it('a change that keeps an older Patroni from starting is refused, or with the o
 
 it('the last endpoint from before the start of Patroni closes only after its restart', async () => {
   cluster.keys.set('/service/db/members/pg1', patroniRegistration('4.1.6'));
-  cluster.etcd = { isOn: async () => false, users: async () => [], needsPasswords: () => false };
+  cluster.etcd = {
+    isOn: async () => false,
+    users: async () => [],
+    roles: async () => [],
+    needsPasswords: () => false,
+  };
   const movedTwo = moved.replace('10.0.0.12', '10.0.0.22');
   const movedAll = movedTwo.replace('10.0.0.10', '10.0.0.20');
   await expect(apply(movedAll)).rejects.toThrow('closes every endpoint');

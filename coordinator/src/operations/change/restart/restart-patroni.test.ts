@@ -10,7 +10,12 @@ test('with authentication, a restart is refused until an older Patroni is paused
   const cluster = await runningCluster();
   await cluster.editRecord({ etcdVersion: '3.6.18' });
   cluster.keys.set('/service/db/members/pg1', patroniRegistration('3.0.2'));
-  cluster.etcd = { isOn: async () => true, users: async () => [], needsPasswords: () => false };
+  cluster.etcd = {
+    isOn: async () => true,
+    users: async () => [],
+    roles: async () => [],
+    needsPasswords: () => false,
+  };
   const restart = () =>
     cluster.run(restartChange(cluster.context, { nodes: [] } as never), {
       yes: true,
@@ -29,7 +34,12 @@ async function withPatroni(...hosts: string[]): Promise<RunningCluster> {
   for (const [index, host] of hosts.entries())
     cluster.keys.set(`/service/db/members/pg${index}`, patroniRegistration('4.1.6', host));
   cluster.keys.set('/service/db/leader', 'pg0');
-  cluster.etcd = { isOn: async () => false, users: async () => [], needsPasswords: () => false };
+  cluster.etcd = {
+    isOn: async () => false,
+    users: async () => [],
+    roles: async () => [],
+    needsPasswords: () => false,
+  };
   const known: Record<string, string[]> = {
     'db.example': ['192.0.2.11'],
     own: ['127.0.1.1'],

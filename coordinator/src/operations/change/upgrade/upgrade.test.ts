@@ -78,7 +78,11 @@ describe('an upgrade from etcd 3.5 to 3.6', () => {
 
   test('a conflict with Patroni needs --disconnect-clients', async () => {
     cluster.keys.set('/service/db/members/pg1', patroniRegistration('3.0.2'));
-    Object.assign(cluster.etcd, { users: async () => [], needsPasswords: () => false });
+    Object.assign(cluster.etcd, {
+      users: async () => [],
+      roles: async () => [],
+      needsPasswords: () => false,
+    });
     for (const each of cluster.nodes) each.set({ version: '3.6.8', installedVersion: '3.6.9' });
     await expect(upgrade()).rejects.toThrow('can demote a PostgreSQL primary');
     expect(cluster.history).toEqual([]);

@@ -1,5 +1,4 @@
 /** Plans what `certs client` does about the application's etcd user. */
-import { isDeepStrictEqual } from 'node:util';
 import { suggestedStageCommand } from '../../../../base/advice/apply-commands.js';
 import { shellQuote } from '../../../../base/advice/shell-quote.js';
 import {
@@ -113,7 +112,7 @@ function planManagedUser(
   const recorded = facts.users.find(({ username }) => username === name);
   const chosen = given ?? (recorded?.isDefault ? undefined : recorded?.grant);
   const grant = chosen ?? defaultGrant(name, application.program);
-  const isChanged = !isDeepStrictEqual(grant, recorded?.grant);
+  const isChanged = JSON.stringify(grant) !== JSON.stringify(recorded?.grant);
   const claims = claimsOfOthers(application, facts);
   if (chosen === undefined && (isChanged || isNew)) refuseSharedDefault(name, prefixesOf(grant), claims);
   const update = {

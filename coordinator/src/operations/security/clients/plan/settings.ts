@@ -1,5 +1,4 @@
 /** Generates configuration snippets for etcd clients, listing the endpoints and TLS file paths. Performs no I/O. */
-import { stringify } from 'yaml';
 import { patroniHostsSetting } from '../../../../cluster/patroni/plan/hosts-setting.js';
 import { urlHostAndPort } from '../../../../store/topology/addresses.js';
 
@@ -28,12 +27,12 @@ export const clientTlsDirectories: Readonly<Record<ClientProgram, string>> = {
   prometheus: '/etc/prometheus/etcd',
 };
 
-/** Returns a program's etcd configuration snippet, given the application name and the client URLs of all members. */
+/** Returns a program's etcd configuration snippet, given the application name and the client URLs of all members. `login` is YAML for Patroni. */
 export function clientConfigSnippet(
   program: ClientProgram,
   name: string,
   endpoints: readonly string[],
-  password?: string,
+  login = `# If authentication is enabled, set the credentials of an etcd user:\n# username: ${name}\n# password: ...`,
 ): string {
   const at = (name: string) => `${clientTlsDirectories[program]}/${name}`;
   const { ca, certificate, key } = clientTlsFileNames;
@@ -51,7 +50,7 @@ export function clientConfigSnippet(
       `  cacert: ${at(ca)}`,
       `  cert: ${at(certificate)}`,
       `  key: ${at(key)}`,
-      ...patroniLogin(name, password).map((line) => `  ${line}`),
+      login.trimEnd().replace(/^/gm, '  '),
     ],
     prometheus: [
       'scrape_configs:',
@@ -65,15 +64,4 @@ export function clientConfigSnippet(
       `      - targets: [${endpoints.map((url) => `'${urlHostAndPort(url)}'`).join(', ')}]`,
     ],
   }[program].join('\n');
-}
-
-function patroniLogin(username: string, password: string | undefined): string[] {
-  if (password === undefined)
-    return [
-      '# If authentication is enabled, set the credentials of an etcd user:',
-      `# username: ${username}`,
-      '# password: ...',
-    ];
-  // Patroni reads YAML 1.1, in which names such as `no` and `1_000` are not strings.
-  return stringify({ username, password }, { version: '1.1' }).trimEnd().split('\n');
 }

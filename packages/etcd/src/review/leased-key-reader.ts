@@ -1,7 +1,7 @@
 /** Reads keys to review a change. The cluster may be broken, as before a restore, so a failure is only recorded. */
 import { EtcdError } from '../client/admin.js';
-import { leasedKeyBytes, leasedKeyBytesMax, leasedKeysMax } from '../review/scan-snapshot.js';
-import { type KeyClient, type LeaseReader, leaseMapKey, type StoredKey } from './key-client.js';
+import { type KeyClient, type LeaseReader, leaseMapKey, type StoredKey } from '../keys/key-client.js';
+import { leasedKeyBytes, leasedKeyBytesMax, leasedKeysMax } from './scan-snapshot.js';
 
 const concurrentReads = 16;
 
