@@ -137,7 +137,10 @@ describe.runIf(needs('etcd 3.6.18'))(
 
     test('status reports a setting that was changed by hand, and apply restores it unless a guard objects', async () => {
       expectExit(await cluster.etcdctl(['auth', 'disable']), 0);
-      expectExit(await run('status'), 3, 'although the topology enables it');
+      expect(await run('status')).toMatchObject({
+        code: 3,
+        stdout: expect.stringContaining('although the topology enables it'),
+      });
       await pausePatroni(cluster, 'db1', false);
       expectExit(
         await converge(cluster, '--yes'),

@@ -1,5 +1,5 @@
 /** A cluster that has `authentication: true` from its start, and the users of `certs client`. The tests run in order. */
-import { appendFileSync, readFileSync, statSync } from 'node:fs';
+import { appendFileSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { beforeAll, describe, expect, test } from 'vitest';
@@ -178,9 +178,25 @@ describe.runIf(needs('etcd 3.6.18'))('with authentication from the start', () =>
       ['user', 'grant-role', 'half', 'etcd-agent/half'],
     ])
       await cluster.etcdctl(args);
-    expectExit(await half.issue(), 3, 'another password', '--new-password');
+    expectExit(await half.issue(), 3, 'does not have the current password', '--new-password');
+    expect(half.password).toBeUndefined();
     expect(await half.gateway('auth/authenticate', body)).toContain('token');
   });
+
+  test(
+    'a user whose record is lost keeps its password and its keys, until it gets a new password',
+    extended,
+    async () => {
+      const shop = new TestApplication(cluster, 'shop');
+      expectExit(await shop.issue('--for', 'patroni', '--prefix', '/pg/shop/'), 0);
+      rmSync(join(cluster.stateDir, 'admin/user-shop.json'));
+      const keptKeys = () => shop.writable('/pg/shop/x', '/service/shop/x');
+      expectExit(await shop.issue(), 3, '--new-password');
+      expect(await keptKeys()).toEqual(['/pg/shop/x']);
+      expectExit(await shop.issue('--new-password'), 0);
+      expect(await keptKeys()).toEqual(['/pg/shop/x']);
+    },
+  );
 
   test('revoking by name deletes the user and its role', async () => {
     await cluster.must(['snapshot', 'save', path('before-revocation.db')]);

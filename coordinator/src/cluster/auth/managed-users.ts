@@ -7,7 +7,7 @@ import type { Grant } from '../../store/state/records.js';
 import { urlHost, urlPort } from '../../store/topology/addresses.js';
 import type { Cluster } from '../record/open-cluster.js';
 import type { EtcdAuthState } from './auth-state.js';
-import { managedRoleOf, ownerOf, prefixesOf } from './plan/users.js';
+import { managedRoleOf, ownerOf, prefixesOf, rolesOf } from './plan/users.js';
 
 export interface DesiredUser {
   readonly username: string;
@@ -38,7 +38,7 @@ export async function ensureUser(
   if (owner === 'none') await client.addUser(loginOf(user));
   else if (setsPassword) await client.changePassword(loginOf(user));
   const roles = current.users.find(({ name }) => name === username)?.roles ?? [];
-  for (const needed of grant === 'root' ? [role, 'root'] : [role])
+  for (const needed of rolesOf(username, grant))
     if (!roles.includes(needed)) await client.grantRole(username, needed);
   if (revokesRoot && roles.includes('root')) await client.revokeRole(username, 'root');
 }
@@ -51,6 +51,18 @@ export async function removeUser(
 ): Promise<void> {
   if (ownerOf(name, current) === 'coordinator') await client.deleteUser(name);
   if (current.roles.includes(managedRoleOf(name))) await client.deleteRole(managedRoleOf(name));
+}
+
+/** Returns undefined unless the user exists, and has the coordinator's role. */
+export async function readGrant(
+  client: EtcdAuthClient,
+  { users }: EtcdAuthState,
+  name: string,
+): Promise<Grant | undefined> {
+  const roles = users.find((user) => user.name === name)?.roles ?? [];
+  if (!roles.includes(managedRoleOf(name))) return undefined;
+  const prefixes = await client.grantedPrefixes(managedRoleOf(name));
+  return prefixes.length === 0 && roles.includes('root') ? 'root' : prefixes;
 }
 
 export function loginOf({ username, password }: DesiredUser): Login {

@@ -85,10 +85,7 @@ export class EtcdAuthClient {
   /** Creates the role if it is missing, and lets it read and write the prefixes. Sends only the necessary changes. */
   async ensureRole(role: string, prefixes: readonly string[], revokesOthers: boolean): Promise<void> {
     const exists = (await this.roles()).includes(role);
-    const desired = prefixes.map((prefix) => {
-      const range = prefixRange(Buffer.from(prefix));
-      return { key: Buffer.from(range.from), range_end: Buffer.from(wireRangeEnd(range)) };
-    });
+    const desired = prefixes.map(rangeOf);
     await withEtcd3(this.rpc, async ({ auth }) => {
       if (!exists) await auth.roleAdd({ name: role });
       const { perm: current = [] } = await auth.roleGet({ role });
@@ -99,6 +96,12 @@ export class EtcdAuthClient {
         if (!desired.some((range) => isSameRange(each, range)))
           await auth.roleRevokePermission({ role, key: each.key, range_end: each.range_end });
     });
+  }
+
+  /** Returns the prefixes that `ensureRole` has granted. */
+  async grantedPrefixes(role: string): Promise<string[]> {
+    const { perm = [] } = await withEtcd3(this.rpc, ({ auth }) => auth.roleGet({ role }));
+    return perm.filter((each) => isSameRange(each, rangeOf(String(each.key)))).map(({ key }) => String(key));
   }
 
   deleteRole(role: string): Promise<void> {
@@ -156,6 +159,11 @@ export class EtcdAuthClient {
 interface PermittedRange {
   readonly key?: Buffer;
   readonly range_end?: Buffer;
+}
+
+function rangeOf(prefix: string): Required<PermittedRange> {
+  const range = prefixRange(Buffer.from(prefix));
+  return { key: Buffer.from(range.from), range_end: Buffer.from(wireRangeEnd(range)) };
 }
 
 function isSameRange(a: PermittedRange, b: PermittedRange): boolean {

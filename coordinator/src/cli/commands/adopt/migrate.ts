@@ -150,7 +150,10 @@ function migratedView(source: MigrationSourceFacts, result: MigrationResult): Co
       ...checkV2Keys(source, true),
       ...(restore?.notes ?? []),
       ...(patroniPrefixes.length > 0 ? [patronictlHint] : []),
-      ...startPatroniSteps(patroniPrefixes).map(nextStep),
+      ...startPatroniSteps(
+        patroniPrefixes,
+        auth.users.map(({ name }) => name),
+      ).map(nextStep),
       nextStep(
         'start the applications with these settings, and stop the source so that no client writes to it',
       ),

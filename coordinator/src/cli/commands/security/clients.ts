@@ -10,7 +10,7 @@ import type { CommandContext } from '../../../base/context.js';
 import { goDurationText, monthsWarning } from '../../../base/durations.js';
 import { Failure } from '../../../base/failure.js';
 import { type CommandView, withUnmet } from '../../../base/view.js';
-import { describeGrant, managedRoleOf, prefixesOf } from '../../../cluster/auth/plan/users.js';
+import { describeGrant, prefixesOf, rolesOf } from '../../../cluster/auth/plan/users.js';
 import { resultOfChange, runChange } from '../../../operations/runner/run-change.js';
 import { clientCertificateChange } from '../../../operations/security/clients/client-change.js';
 import { listClients } from '../../../operations/security/clients/list-clients.js';
@@ -113,14 +113,14 @@ export async function certsClientHandler(
 }
 
 function userDocument(name: string, user: UserPlan): object | null {
-  if (user.kind === 'manual') return { name, isManaged: false, roles: user.roles, prefixes: null };
+  if (user.kind === 'manual' && user.roles !== undefined)
+    return { name, isManaged: false, roles: user.roles, prefixes: null };
   if (user.kind !== 'managed') return null;
-  const roles = [managedRoleOf(name), ...(user.grant === 'root' ? ['root'] : [])];
-  return { name, isManaged: true, roles, prefixes: prefixesOf(user.grant) };
+  return { name, isManaged: true, roles: rolesOf(name, user.grant), prefixes: prefixesOf(user.grant) };
 }
 
 function userNotes({ name, program }: ClientApplication, user: UserPlan, hasPasswordFile: boolean): string[] {
-  if (user.kind === 'manual')
+  if (user.kind === 'manual' && user.roles !== undefined)
     return [
       `the etcd user ${name} was created by hand, and keeps its password and roles: ${user.roles.join(', ') || 'none'}`,
     ];

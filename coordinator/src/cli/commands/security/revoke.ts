@@ -40,7 +40,7 @@ export async function certsRevokeHandler(
   } = outcome;
   const document = { kind: 'CertsRevoke', names: operator ? [] : [name], operator, serials, dryRun, steps };
   if (dryRun) return plannedView(document, outcome.observed.connections.failures, notes);
-  const { missed, pending, isUserLeft } = resultOfChange(outcome);
+  const { missed, pending, userBlocker } = resultOfChange(outcome);
   const restart =
     restarts.length === 0
       ? { restarted: [], pending: [] }
@@ -52,7 +52,7 @@ export async function certsRevokeHandler(
     table: `revoked: ${operator ? "the operator's previous certificates" : subject}`,
     exit: unreachable.length === 0 ? 'ok' : 'degraded',
     notes: [
-      ...(removesUser && !isUserLeft
+      ...(removesUser && userBlocker === undefined
         ? [`the etcd user that certs client created for ${name} is deleted`]
         : []),
       ...failedAgentNotes(unreachable, 'does not enforce the revocation yet'),
@@ -73,9 +73,8 @@ export async function certsRevokeHandler(
     ],
   };
   const retry = `${coordinator()} certs revoke ${name}`;
-  const unmet = isUserLeft
-    ? [withNextStep(`etcd is unreachable, so the user ${name} still exists`, retry)]
-    : [];
+  const unmet =
+    userBlocker === undefined ? [] : [withNextStep(`the user ${name} still exists: ${userBlocker}`, retry)];
   return withRevocationRestart(withUnmet(view, unmet), restart);
 }
 

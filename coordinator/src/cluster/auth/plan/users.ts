@@ -19,6 +19,11 @@ export function ownerOf(name: string, { users, roles }: Pick<EtcdAuthState, 'use
   return marks.includes(managedRoleOf(name)) ? 'coordinator' : 'operator';
 }
 
+/** In sorted order. */
+export function rolesOf(name: string, grant: Grant): string[] {
+  return grant === 'root' ? [managedRoleOf(name), 'root'] : [managedRoleOf(name)];
+}
+
 export function prefixesOf(grant: Grant): readonly string[] {
   return grant === 'root' ? [] : grant;
 }

@@ -98,7 +98,7 @@ export const knownConflicts = {
     text: 'Patroni demotes its primary unless it is paused or has a certificate that etcd still accepts, which cannot be checked from here',
     before: (clusters) => [
       ...pause(clusters),
-      onHosts(clusters, 'deploy the files and the etcd3 section from "certs client NAME --for patroni"'),
+      onHosts(clusters, 'deploy the files and the etcd3 section from "certs client SCOPE --for patroni"'),
     ],
     after: (clusters) => [onHosts(clusters, 'systemctl restart patroni'), ...resume(clusters)],
   },

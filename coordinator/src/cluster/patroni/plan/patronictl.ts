@@ -41,12 +41,13 @@ export function scopePrefixOf(prefix: string): string {
   return `${namespace}${scope}/`;
 }
 
-/** Returns the commands that give each cluster its certificate and its user. */
-export function patroniClientCommands(prefixes: readonly string[]): string[] {
+/** Returns the commands that give each cluster its certificate, and its user unless that is among `users`. */
+export function patroniClientCommands(prefixes: readonly string[], users: readonly string[] = []): string[] {
   return [...new Set(prefixes.map(scopePrefixOf))].map((prefix) => {
     const { scope } = parsePatroniPrefix(prefix);
     const name = nameSchema.safeParse(scope).data ?? 'NAME';
-    const grant = prefix === defaultPatroniPrefix(name) ? '' : ` --prefix ${shellQuote(prefix)}`;
+    const grant =
+      prefix === defaultPatroniPrefix(name) || users.includes(name) ? '' : ` --prefix ${shellQuote(prefix)}`;
     return `${coordinator()} certs client ${name} --for patroni${grant} > ${name}.yml`;
   });
 }

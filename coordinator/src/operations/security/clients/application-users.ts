@@ -3,7 +3,10 @@ import type { EtcdAuthClient } from '@etcd-agent/etcd';
 import { confirmAuth, readAuthRecord } from '../../../cluster/auth/auth-drift.js';
 import { type EtcdAuthState, readAuthState, tryWithAuthClient } from '../../../cluster/auth/auth-state.js';
 import { ensureUser, loginOf, removeUser } from '../../../cluster/auth/managed-users.js';
-import { ownerOf } from '../../../cluster/auth/plan/users.js';
+import { ownerOf, rolesOf } from '../../../cluster/auth/plan/users.js';
+import { searchPatroni } from '../../../cluster/patroni/observe-patroni.js';
+import { describeConflict, findConflictsOfChange } from '../../../cluster/patroni/plan/conflicts.js';
+import { etcdSetupOf } from '../../../cluster/patroni/plan/facts.js';
 import { type Cluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import {
   generatePassword,
@@ -23,11 +26,16 @@ export async function readClientApplications({ state, topology }: Cluster): Prom
   return applicationsOf(issued, await readApplicationUsers(state), topology.etcd.clientCertificates);
 }
 
-/** Gives the applications their recorded passwords and exactly these grants, and deletes the users of revoked ones. */
+/**
+ * Gives the applications exactly these grants, and deletes the users of revoked ones.
+ *
+ * @param isRestored whether a restore may have brought back older passwords
+ */
 export async function syncUsers(
   client: EtcdAuthClient,
   state: StateDir,
   applications: readonly GrantedApplication[],
+  isRestored: boolean,
 ): Promise<void> {
   const current = await readAuthState(client);
   const recorded = await readApplicationUsers(state);
@@ -35,25 +43,25 @@ export async function syncUsers(
     ({ username, isRevoked }) => isRevoked && !applications.some(({ name }) => name === username),
   );
   for (const { username } of revoked) await removeUser(client, current, username);
-  for (const { name: username, grant } of applications) {
+  for (const { name: username, grant, program } of applications) {
     const record = recorded.find((user) => user.username === username);
     const known = record?.password;
     const user = { username, password: known ?? generatePassword(), grant };
     // Setting the same password again would invalidate the tokens of a running application.
-    const isCurrent =
-      known !== undefined &&
-      current.enabled &&
-      ownerOf(username, current) === 'coordinator' &&
-      (await client.acceptsLogin(loginOf(user)));
-    await ensureUser(client, current, user, { setsPassword: !isCurrent, revokesOtherPrefixes: true });
+    const mayDiffer = isRestored && ownerOf(username, current) === 'coordinator';
+    const setsPassword =
+      known === undefined || (mayDiffer && !(current.enabled && (await client.acceptsLogin(loginOf(user)))));
+    const revokesRoot = program === 'kube-apiserver' && grant !== 'root';
+    await ensureUser(client, current, user, { setsPassword, revokesOtherPrefixes: true, revokesRoot });
     // The record comes last, so that an interrupted `auth enable` still stops for the delivery of the password.
     if (known === undefined) await saveApplicationUser(state, { ...user, isDefault: record?.isDefault });
   }
 }
 
-/** Forgets the password and deletes the user. Returns false if etcd is unreachable. */
-export async function revokeUser(cluster: Cluster, name: string): Promise<boolean> {
-  const { state } = cluster;
+/** Forgets the password and deletes the user. Returns why the user remains, if it does. */
+export async function revokeUser(cluster: Cluster, name: string): Promise<string | undefined> {
+  const { state, topology } = cluster;
+  const record = await readClusterRecord(state);
   const recorded = (await readApplicationUsers(state)).find(({ username }) => username === name);
   await saveApplicationUser(state, {
     grant: [],
@@ -62,18 +70,27 @@ export async function revokeUser(cluster: Cluster, name: string): Promise<boolea
     password: undefined,
     isRevoked: true,
   });
-  const isDeleted = await tryWithAuthClient(cluster, await readClusterRecord(state), async (client) => {
+  const etcd = etcdSetupOf(topology, { versions: [], authentication: 'enabled' });
+  const conflict = etcd.usesJwt
+    ? findConflictsOfChange(await searchPatroni(cluster), {
+        before: etcd,
+        after: etcd,
+        mayAddUser: true,
+      }).find(({ id, severity }) => id === 'staleJwt' && severity === 'blocks')
+    : undefined;
+  if (conflict !== undefined) return describeConflict(conflict);
+  const isDeleted = await tryWithAuthClient(cluster, record, async (client) => {
     await removeUser(client, await readAuthState(client), name);
     return true;
   });
-  return isDeleted ?? false;
+  return isDeleted ? undefined : 'etcd is unreachable';
 }
 
 /** Recreates the users that a new or restored database lacks. */
 export async function syncManagedUsers(client: EtcdAuthClient, cluster: Cluster): Promise<void> {
   const applications = (await readClientApplications(cluster)).filter(({ isManaged }) => isManaged);
   const access = await readAuthState(client);
-  await syncUsers(client, cluster.state, findGrantedApplications({ access, applications }, []));
+  await syncUsers(client, cluster.state, findGrantedApplications({ access, applications }, []), true);
 }
 
 /**
@@ -95,11 +112,12 @@ export async function reapplyUsersAfterRestore(cluster: Cluster, record: Cluster
 
 async function hasOnlyManagedUsers(cluster: Cluster, access: EtcdAuthState): Promise<boolean> {
   const applications = await readClientApplications(cluster);
-  const known = ['root', (await readLogin(cluster.state))?.name];
-  for (const { name, isManaged } of applications)
-    if (isManaged && ownerOf(name, access) === 'coordinator') known.push(name);
-  return (
-    access.users.every(({ name }) => known.includes(name)) &&
-    findLockedOutClients(applications, access).length === 0
-  );
+  const administrators = ['root', (await readLogin(cluster.state))?.name];
+  const isExpected = ({ name, roles }: EtcdAuthState['users'][number]): boolean => {
+    const { isManaged, grant = [] } = applications.find((each) => each.name === name) ?? {};
+    return isManaged
+      ? roles.toSorted().join() === rolesOf(name, grant).join()
+      : administrators.includes(name);
+  };
+  return access.users.every(isExpected) && findLockedOutClients(applications, access).length === 0;
 }

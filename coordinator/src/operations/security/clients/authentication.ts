@@ -64,7 +64,7 @@ export function authChange(
       };
     },
     rehearse: ({ warnings }) => (warnings.length === 0 ? undefined : Promise.resolve(warnings)),
-    async execute({ users, steps }, { maintenance, links = [] }, operation) {
+    async execute({ users, steps }, { maintenance, links = [], unconfirmed }, operation) {
       const { state, topology } = maintenance.cluster;
       const actions: Record<AuthStep, () => Promise<void>> = {
         async addRoot() {
@@ -78,7 +78,7 @@ export function authChange(
       };
       if (users !== undefined)
         await operation.step("update the applications' users", () =>
-          withAuthClient(maintenance, (access) => syncUsers(access, state, users)),
+          withAuthClient(maintenance, (access) => syncUsers(access, state, users, unconfirmed)),
         );
       for (const step of steps) await operation.step(describeAuthStep(step), actions[step]);
     },

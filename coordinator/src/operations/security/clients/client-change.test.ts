@@ -17,7 +17,7 @@ import type { ClientCertificateRequest } from './plan/plan-client.js';
 
 async function setUp() {
   const world = await certifiedCluster();
-  vi.spyOn(authStateModule, 'tryReadAuthState').mockResolvedValue(undefined);
+  vi.spyOn(authStateModule, 'tryWithAuthClient').mockResolvedValue(undefined);
   const handshake = vi.spyOn(rehearseLocallyModule, 'rehearseClientChain').mockResolvedValue();
   const out = join(world.directory, 'app');
   const issue = (request: Partial<ClientCertificateRequest> = {}) =>

@@ -121,7 +121,7 @@ async function observe(stateDir: string, { name, out, csr: csrFile }: ClientCert
       .filter((each) => each.name === name && each.isAccepted)
       .map(({ certificate }) => readCertificate(certificate).serial),
     blockingRotation: rotation?.stage === 'trusting' ? rotationAdvice(rotation) : undefined,
-    user: await observeUser(cluster, record, own.at(-1)),
+    user: await observeUser(cluster, record, name, own.at(-1)),
   };
 }
 

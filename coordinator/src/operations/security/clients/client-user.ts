@@ -3,8 +3,8 @@ import { parseEtcdVersion } from '@etcd-agent/etcd';
 import { coordinator, rerunCommand, rerunCommandWithFlag } from '../../../base/advice/suggested-commands.js';
 import { Failure } from '../../../base/failure.js';
 import { readAuthRecord } from '../../../cluster/auth/auth-drift.js';
-import { tryReadAuthState, withAuthClient } from '../../../cluster/auth/auth-state.js';
-import { ensureUser, loginOf, readMemberNames } from '../../../cluster/auth/managed-users.js';
+import { readAuthState, tryWithAuthClient, withAuthClient } from '../../../cluster/auth/auth-state.js';
+import { ensureUser, loginOf, readGrant, readMemberNames } from '../../../cluster/auth/managed-users.js';
 import { searchPatroni } from '../../../cluster/patroni/observe-patroni.js';
 import { etcdSetupOf } from '../../../cluster/patroni/plan/facts.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
@@ -31,18 +31,26 @@ export interface UserResult {
 export async function observeUser(
   cluster: Cluster,
   record: ClusterRecord | undefined,
+  name: string,
   last: IssuedCertificate | undefined,
 ): Promise<UserFacts> {
   const { state, topology } = cluster;
   const isBootstrapped = record?.completedAt !== undefined;
-  const access = await tryReadAuthState(cluster, record);
+  const { access, granted } =
+    (await tryWithAuthClient(cluster, record, async (client) => {
+      const current = await readAuthState(client);
+      return { access: current, granted: await readGrant(client, current, name) };
+    })) ?? {};
   const recorded = isBootstrapped ? await readAuthRecord(state) : undefined;
-  const isExpected = recorded?.enabled ?? topology.authentication ?? false;
   const users = await readApplicationUsers(state);
+  // An adoption records no setting.
+  const isExpected =
+    recorded?.enabled ?? topology.authentication ?? users.some(({ password }) => password !== undefined);
   const versions = [parseEtcdVersion(record?.etcdVersion ?? '') ?? []].flat();
   const etcd = etcdSetupOf(topology, { versions, authentication: 'enabled' });
   return {
     access,
+    granted,
     isExpected,
     isBootstrapped,
     users,
@@ -71,7 +79,10 @@ export async function applyUserPlan(
     return {};
   }
   if (plan.kind !== 'managed') {
-    if (plan.grant !== undefined) await save({ username, password: recorded?.password, grant: plan.grant });
+    // The repeated command changes the grant of an existing user, with its guards.
+    const isDeferred = plan.kind === 'unreachable' && recorded?.password !== undefined;
+    if (plan.grant !== undefined && !isDeferred)
+      await save({ username, password: recorded?.password, grant: plan.grant });
     if (plan.kind === 'disabled') return {};
     const what =
       recorded?.password === undefined
@@ -79,41 +90,40 @@ export async function applyUserPlan(
         : `etcd is unreachable, so the user ${username} was neither checked nor changed`;
     return { password: printed(recorded?.password), unmet: { what, next: repeatAdvice(application) } };
   }
-  const password = (plan.update.setsPassword ? undefined : recorded?.password) ?? generatePassword();
+  const password = plan.update.setsPassword ? generatePassword() : recorded?.password;
   const user = { username, password, grant: plan.grant, isDefault: plan.isDefault };
   // A password is recorded before etcd has it, so that it is never lost. A new grant is recorded afterward, so that a
   // repeated command still withdraws the previous one.
   if (plan.update.setsPassword) await save({ ...(kept ?? user), password });
-  const unmet = await operation.step('create or update the etcd user', () =>
-    updateEtcd(application, plan, password, observed),
+  const outcome = await operation.step('create or update the etcd user', () =>
+    updateEtcd(user, plan, observed),
   );
-  if (unmet === undefined && recorded !== undefined && plan.update.revokesOtherPrefixes) await save(user);
-  return { password: printed(password), ...(unmet && { unmet }) };
+  if (outcome instanceof Failure) {
+    const what = `${username} has a certificate, but its user and role may be incomplete: ${outcome.parts.what}`;
+    return { password: printed(password), unmet: { what, next: repeatAdvice(application) } };
+  }
+  if (plan.update.revokesOtherPrefixes) await save(user);
+  if (outcome.isPasswordValid || !logsInWithPassword(application)) return { password: printed(password) };
+  // Resetting a password that was changed by hand, or whose record is lost, would lock the application out.
+  const what = `the state directory does not have the current password of ${username}; keep it in the application's configuration, or replace it`;
+  return { unmet: { what, next: `${rerunCommandWithFlag('--new-password')}${redirection(application)}` } };
 }
 
 async function updateEtcd(
-  application: ClientApplication,
-  { grant, update }: ManagedUserPlan,
-  password: string,
+  { username, password, grant }: ApplicationUser,
+  { update }: ManagedUserPlan,
   { cluster, user: { access } }: { readonly cluster: Cluster; readonly user: UserFacts },
-): Promise<UserResult['unmet']> {
-  const user = { username: application.name, password, grant };
+): Promise<{ readonly isPasswordValid: boolean } | Failure> {
+  // Without a password, the plan only updates an existing user.
+  const user = { username, password: password ?? '', grant };
   try {
     return await withAuthClient(await openMaintenanceContext(cluster.state.path), async (client) => {
       await ensureUser(client, access!, user, update);
-      // Resetting a password that was changed by hand would lock the application out.
-      if (!logsInWithPassword(application) || (await client.acceptsLogin(loginOf(user)))) return undefined;
-      return {
-        what: `etcd has another password for ${user.username} than the recorded one; keep the application's current password, or replace it`,
-        next: `${rerunCommandWithFlag('--new-password')}${redirection(application)}`,
-      };
+      return { isPasswordValid: password !== undefined && (await client.acceptsLogin(loginOf(user))) };
     });
   } catch (error) {
     if (!(error instanceof Failure) || error.parts.exit === 'interrupted') throw error;
-    return {
-      what: `${user.username} has a certificate, but its user and role may be incomplete: ${error.parts.what}`,
-      next: repeatAdvice(application),
-    };
+    return error;
   }
 }
 

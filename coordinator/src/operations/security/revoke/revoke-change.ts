@@ -47,8 +47,8 @@ interface Observed extends RevokeFacts {
 }
 
 interface Revoked {
-  /** True if etcd was unreachable, so that the application's password still works. */
-  readonly isUserLeft: boolean;
+  /** Why the application's user could not be deleted, so that its password still works. */
+  readonly userBlocker: string | undefined;
   /** The members that still accept the revoked certificates. */
   readonly missed: readonly FailedAgent[];
   /** For a monitor certificate: the members that have a pending restart because they started without lists. */
@@ -99,16 +99,15 @@ export function revokeCertificatesChange(
       const missed = await operation.step('update the revocation lists', () =>
         (isMonitor ? syncRevocations : enforceRevocations)(state, connections.links),
       );
-      const isUserLeft =
-        removesUser === true &&
-        !(await operation.step('delete the etcd user', () => revokeUser(cluster, name)));
+      const userBlocker =
+        removesUser && (await operation.step('delete the etcd user', () => revokeUser(cluster, name)));
       const responded = await collectAnswers(
         connections.links,
         'whether etcd uses the revocation lists',
         async (link) => isMonitor === true && runsWithoutCrls(link),
       );
       return {
-        isUserLeft,
+        userBlocker,
         missed: [...connections.failures, ...missed],
         pending: responded.filter(({ value }) => value === true).map(({ nodeAddress }) => nodeAddress.name),
       };

@@ -47,10 +47,10 @@ export function stopPatroniSteps({ clusters }: PatroniSearch): string[] {
   ];
 }
 
-export function startPatroniSteps(prefixes: readonly string[]): string[] {
+export function startPatroniSteps(prefixes: readonly string[], users: readonly string[] = []): string[] {
   if (prefixes.length === 0) return [];
   return [
-    ...patroniClientCommands(prefixes).map((command) => `${command}   # Patroni's new etcd3 section`),
+    ...patroniClientCommands(prefixes, users).map((command) => `${command}   # Patroni's new etcd3 section`),
     `on every host of ${summarizeClusters(prefixes)}: deploy that section and its files, then: systemctl start patroni`,
     ...patronictlCommands('list', prefixes).map(
       (command) => `${command}   # continue only if it shows every member and a leader`,

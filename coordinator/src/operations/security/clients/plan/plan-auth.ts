@@ -91,7 +91,9 @@ export function planAuthEnable(facts: AuthFacts, disconnectClients = false): Aut
   const users = findGrantedApplications(facts, running);
   if (access.enabled) {
     requireAccess(facts, users, running);
-    return { users, steps: ['confirm'], warnings: [] };
+    // Without its record, a user's password is in use but unknown.
+    const known = users.filter(({ name, isManaged }) => isManaged || ownerOf(name, access) === 'none');
+    return { users: known, steps: ['confirm'], warnings: [] };
   }
   const versions = runningVersions(members.members);
   const minors = [...new Set(versions.map(minorOf))];

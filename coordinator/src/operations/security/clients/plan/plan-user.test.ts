@@ -19,6 +19,7 @@ const plan = (subject: ClientApplication, request: UserRequest = {}, facts: Part
 const existing = (name: string, grant: string[] | 'root', isDefault?: true): Partial<UserFacts> => ({
   access: { ...access, users: [{ name, roles: [`etcd-agent/${name}`] }] },
   users: [{ username: name, password: 'secret', grant, isDefault }],
+  granted: grant,
   isRenewal: true,
 });
 const running = (isPaused: boolean, usesJwt = false): Partial<UserFacts> => ({
@@ -124,4 +125,21 @@ it('a running Patroni keeps its keys, and gets a new password only while it is p
 it("a new user needs a pause of another team's old Patroni only with JWT tokens", () => {
   expect(plan(application('app'), {}, running(false))).toMatchObject({ warnings: [] });
   expect(() => plan(application('app'), {}, running(false, true))).toThrow('can demote');
+});
+
+it('a user whose record is lost keeps its keys and its password', () => {
+  const facts = { ...existing('db', ['/service/db/', '/more/']), ...running(false), users: [] };
+  expect(plan(application('db', 'patroni'), {}, facts)).toMatchObject({
+    grant: facts.granted,
+    update: { setsPassword: false },
+  });
+  expect(() => plan(application('db', 'patroni'), { newPassword: true }, facts)).toThrow('can demote');
+});
+
+it('a renewal invents no login for a running Patroni of another name', () => {
+  const facts = { ...running(false), isRenewal: true };
+  expect([
+    plan(application('pg', 'patroni'), {}, facts).kind,
+    plan(application('db', 'patroni'), {}, facts).kind,
+  ]).toEqual(['manual', 'managed']);
 });

@@ -18,7 +18,7 @@ import {
   stepsAfterChange,
 } from '../../../../cluster/patroni/plan/conflicts.js';
 import type { PatroniObservation } from '../../../../cluster/patroni/plan/facts.js';
-import { scopePrefixOf } from '../../../../cluster/patroni/plan/patronictl.js';
+import { defaultPatroniPrefix, scopePrefixOf } from '../../../../cluster/patroni/plan/patronictl.js';
 import type { ApplicationUser } from '../../../../store/ca/application-users.js';
 import type { Grant } from '../../../../store/state/records.js';
 import { type ClientApplication, logsInWithPassword } from './access.js';
@@ -40,6 +40,8 @@ export interface UserRequest {
 export interface UserFacts {
   /** Undefined if etcd cannot be read. */
   readonly access: EtcdAuthState | undefined;
+  /** What etcd grants the application now, if the coordinator has completed its user. */
+  readonly granted?: Grant | undefined;
   /** Whether the state directory says that authentication is enabled. */
   readonly isExpected: boolean;
   readonly isBootstrapped: boolean;
@@ -54,7 +56,8 @@ export interface UserFacts {
 export type UserPlan =
   /** `grant` is to be recorded. */
   | { readonly kind: 'disabled' | 'unreachable'; readonly grant: Grant | undefined }
-  | { readonly kind: 'manual'; readonly roles: readonly string[] }
+  /** `roles` is undefined if no user has the application's name. */
+  | { readonly kind: 'manual'; readonly roles: readonly string[] | undefined }
   | ManagedUserPlan;
 
 export interface ManagedUserPlan {
@@ -91,6 +94,8 @@ export function planUser(application: ClientApplication, request: UserRequest, f
       rerunCommandWithArgument(name, `${name}-app`),
     );
   if (access === undefined) return { kind: 'unreachable', grant: given };
+  if (given === undefined && owner === 'none' && mayUseOtherLogin(application, facts))
+    return { kind: 'manual', roles: undefined };
   if (owner !== 'operator')
     return planManagedUser(application, { ...request, given }, facts, owner === 'none');
   if (given !== undefined || newPassword)
@@ -99,6 +104,19 @@ export function planUser(application: ClientApplication, request: UserRequest, f
       `use another application name, or change that user with etcdctl: eval "$(${coordinator()} env)"`,
     );
   return { kind: 'manual', roles: access.users.find((user) => user.name === name)?.roles ?? [] };
+}
+
+/** An adopted Patroni can log in under another name than its certificate has. A guessed login would lock it out. */
+function mayUseOtherLogin(
+  { name, program }: ClientApplication,
+  { isRenewal, users, patroni }: UserFacts,
+): boolean {
+  if (program !== 'patroni' || !isRenewal || users.some(({ username }) => username === name)) return false;
+  const managed = users.flatMap(({ grant }) => prefixesOf(grant));
+  const others = (patroni?.search.clusters ?? []).filter(({ prefix }) => !isCovered(prefix, managed));
+  return (
+    others.length > 0 && !others.some(({ prefix }) => scopePrefixOf(prefix) === defaultPatroniPrefix(name))
+  );
 }
 
 function planManagedUser(
@@ -110,19 +128,25 @@ function planManagedUser(
   const { name } = application;
   const { given, newPassword = false, disconnectClients = false } = request;
   const recorded = facts.users.find(({ username }) => username === name);
-  const chosen = given ?? (recorded?.isDefault ? undefined : recorded?.grant);
+  const chosen = given ?? (recorded?.isDefault ? undefined : (recorded?.grant ?? facts.granted));
   const grant = chosen ?? defaultGrant(name, application.program);
   const isChanged = JSON.stringify(grant) !== JSON.stringify(recorded?.grant);
   const claims = claimsOfOthers(application, facts);
   if (chosen === undefined && (isChanged || isNew)) refuseSharedDefault(name, prefixesOf(grant), claims);
-  const update = {
-    setsPassword: newPassword || recorded?.password === undefined,
-    revokesOtherPrefixes: given !== undefined || (recorded !== undefined && isChanged),
-    revokesRoot: grant !== 'root' && (recorded?.grant === 'root' || application.program === 'kube-apiserver'),
-  };
-  const inUse = isNew ? [] : prefixesOf(recorded?.grant ?? grant);
-  const withdrawn = grant === 'root' ? [] : inUse.filter((prefix) => !isCovered(prefix, grant));
   const usesPassword = logsInWithPassword(application);
+  const isPasswordInUse = usesPassword && facts.granted !== undefined && !recorded?.isRevoked;
+  const update = {
+    setsPassword: newPassword || (recorded?.password === undefined && !isPasswordInUse),
+    revokesOtherPrefixes: given !== undefined || (recorded !== undefined && isChanged),
+    revokesRoot:
+      grant !== 'root' &&
+      ((recorded?.grant ?? facts.granted) === 'root' || application.program === 'kube-apiserver'),
+  };
+  const inUse = prefixesOf(facts.granted ?? []);
+  const withdrawn =
+    grant === 'root' || !update.revokesOtherPrefixes
+      ? []
+      : inUse.filter((prefix) => !isCovered(prefix, grant));
   const conflicts = patroniConflicts(facts, {
     mayAddUser: isNew || isChanged || update.setsPassword,
     changesPasswordOf: usesPassword && update.setsPassword ? inUse : [],
