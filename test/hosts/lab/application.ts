@@ -17,7 +17,7 @@ const gapMsMin = 1_000;
 export const writtenKeyPrefix = 'written/';
 
 /**
- * The response to each query, as etcd's JSON gateway encodes it: numbers are strings, and default values are omitted.
+ * The response to each query, in etcd's JSON form: numbers are strings, and default values are omitted.
  */
 export interface QueryResults {
   readonly keys: readonly string[];

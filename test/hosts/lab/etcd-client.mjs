@@ -1,5 +1,5 @@
 /**
- * An application of the lab's cluster, on the lab's network, over etcd's JSON gateway (etcd 3.4 and later).
+ * An application of the lab's cluster, on the lab's network, over gRPC. With authentication, etcd's JSON gateway would reject its certificate.
  *
  *     etcd-client.mjs STATE OWN_ADDRESS PREFIX PAUSE_MS ADDRESS...
  *
@@ -10,33 +10,51 @@
  */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { Agent, request } from 'node:https';
+import { connect } from 'node:http2';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { connect as connectTls } from 'node:tls';
+import { encodeMessage, ProtobufMessage } from '@etcd-agent/etcd';
 
 const writeMsMax = 1_000;
 const readMsMax = 10_000;
 const lookMsMax = 2_000;
 
 const [state, localAddress, prefix, pauseMs, ...addresses] = process.argv.slice(2);
-const connections = new Agent({
-  keepAlive: true,
+/** By address and method, so that a question that times out fails no write. */
+const sessions = new Map();
+const credentials = {
   ca: readFileSync(join(state, 'ca', 'etcd-root-ca.pem')),
   cert: readFileSync(join(state, 'admin', 'etcd-client.pem')),
   key: readFileSync(join(state, 'admin', 'etcd-client-key.pem')),
-});
+};
 
 const questions = {
   /** Its keys, after a linearizable read through it. */
   keys: keysAt,
   /** Its own list of the members. */
-  members: (address) => call(address, 'cluster/member/list', {}, lookMsMax),
-  status: (address) => call(address, 'maintenance/status', {}, lookMsMax),
-  /** Of all keys as it has them at a revision. The gateway's own hash is of what a member holds at its own moment. */
+  members: async (address) => {
+    const reply = await call(address, 'Cluster/MemberList', encodeMessage(), lookMsMax);
+    const members = reply.messages(2).map((member) => ({
+      ID: member.decimal(1),
+      name: member.text(2) || undefined,
+      peerURLs: member.texts(3),
+      isLearner: member.flag(5) || undefined,
+    }));
+    return { members };
+  },
+  status: async (address) => {
+    const reply = await call(address, 'Maintenance/Status', encodeMessage(), lookMsMax);
+    const header = { member_id: reply.message(1).decimal(2), revision: reply.message(1).decimal(3) };
+    return { header, leader: reply.flag(4) ? reply.decimal(4) : undefined };
+  },
+  /** Of all keys as it has them at a revision. etcd's own hash is of what a member holds at its own moment. */
   hash: async (address, revision) => {
-    const all = { key: base64('\0'), range_end: base64('\0'), revision };
-    const { kvs } = await call(address, 'kv/range', all, readMsMax);
-    return createHash('sha256').update(JSON.stringify(kvs)).digest('hex');
+    const all = encodeMessage('\0', '\0', undefined, BigInt(revision));
+    const reply = await call(address, 'KV/Range', all, readMsMax);
+    return createHash('sha256')
+      .update(Buffer.concat(reply.repeated(2)))
+      .digest('hex');
   },
 };
 
@@ -47,7 +65,7 @@ createInterface({ input: process.stdin })
     ended = true;
   });
 await Promise.all(addresses.map((address) => writeThrough(address, () => ended)));
-connections.destroy();
+for (const session of sessions.values()) session.destroy();
 
 async function answer(line) {
   const [number, what, address, argument] = line.split(' ');
@@ -62,7 +80,7 @@ async function writeThrough(address, ended) {
   for (let at = 0; !ended(); at += 1) {
     const key = `${prefix}${address}/${String(at).padStart(6, '0')}`;
     try {
-      await call(address, 'kv/put', { key: base64(key), value: base64(String(at)) }, writeMsMax);
+      await call(address, 'KV/Put', encodeMessage(key, String(at)), writeMsMax);
       process.stdout.write(`w ${address} ${key}\n`);
     } catch {
       // It was not acknowledged, so nothing is owed.
@@ -73,33 +91,55 @@ async function writeThrough(address, ended) {
 
 async function keysAt(address) {
   const end = prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
-  const range = { key: base64(prefix), range_end: base64(end), keys_only: true };
-  const { kvs = [] } = await call(address, 'kv/range', range, readMsMax);
-  return kvs.map(({ key }) => Buffer.from(key, 'base64').toString());
+  const keysOnly = encodeMessage(prefix, end, ...Array(5).fill(undefined), 1n);
+  return (await call(address, 'KV/Range', keysOnly, readMsMax)).messages(2).map((kv) => kv.text(1));
 }
 
-function base64(text) {
-  return Buffer.from(text).toString('base64');
+function sessionFor(address, method) {
+  const name = `${address} ${method}`;
+  const open = sessions.get(name);
+  if (open !== undefined && !open.closed && !open.destroyed) return open;
+  const socket = connectTls({
+    host: address,
+    port: 2379,
+    localAddress,
+    ALPNProtocols: ['h2'],
+    ...credentials,
+  });
+  // The call reports the error.
+  const session = connect(`https://${address}:2379`, { createConnection: () => socket }).on(
+    'error',
+    () => {},
+  );
+  sessions.set(name, session);
+  return session;
 }
 
 function call(address, method, body, timeoutMs) {
   return new Promise((resolve, reject) => {
-    const sent = request(
-      { agent: connections, localAddress, host: address, port: 2379, path: `/v3/${method}`, method: 'POST' },
-      (response) => {
-        const chunks = [];
-        response.on('data', (chunk) => chunks.push(chunk));
-        response.on('error', reject);
-        response.on('end', () => {
-          const text = Buffer.concat(chunks).toString();
-          if (response.statusCode === 200) resolve(JSON.parse(text));
-          else reject(new Error(text));
-        });
-      },
-    );
-    const timer = setTimeout(() => sent.destroy(new Error('no answer')), timeoutMs);
+    const session = sessionFor(address, method);
+    const sent = session.request({
+      ':method': 'POST',
+      ':path': `/etcdserverpb.${method}`,
+      'content-type': 'application/grpc',
+      te: 'trailers',
+    });
+    const chunks = [];
+    const result = {};
+    const timer = setTimeout(() => {
+      reject(new Error('no answer'));
+      session.destroy();
+    }, timeoutMs);
+    for (const event of ['response', 'trailers']) sent.on(event, (headers) => Object.assign(result, headers));
+    sent.on('data', (chunk) => chunks.push(chunk));
     sent.on('error', reject);
-    sent.on('close', () => clearTimeout(timer));
-    sent.end(JSON.stringify(body));
+    sent.on('close', () => {
+      clearTimeout(timer);
+      if (result['grpc-status'] === '0') resolve(new ProtobufMessage(Buffer.concat(chunks).subarray(5)));
+      else reject(new Error(result['grpc-message'] ?? 'the connection was closed'));
+    });
+    const frame = Buffer.alloc(5);
+    frame.writeUInt32BE(body.length, 1);
+    sent.end(Buffer.concat([frame, body]));
   });
 }
