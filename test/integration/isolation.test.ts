@@ -157,7 +157,7 @@ describe.runIf(needs('etcd 3.6.18'))('with authentication from the start', () =>
         /Patroni cluster \/service\/db1\/ \(pg1 3\.0\.2\): older than/,
       );
       const old = db1.password;
-      expectExit(await db1.issue('--new-password'), 6, 'patronictl pause --wait db1');
+      expectExit(await db1.issue('--new-password'), 6, 'patronictl pause --wait db1', '> db1.yml');
       await pausePatroni(cluster, 'db1', true);
       expectExit(await db1.issue('--new-password'), 0, 'patronictl resume --wait db1');
       expect(db1.password).not.toBe(old);

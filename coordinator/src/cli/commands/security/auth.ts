@@ -4,12 +4,12 @@ import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { warningText } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { type CommandView, withUnmet } from '../../../base/view.js';
-import { ownerOf, prefixesOf } from '../../../cluster/auth/plan/users.js';
 import { stepsAfterChange } from '../../../cluster/patroni/plan/conflicts.js';
 import { declinedFailure, formatNumberedSteps, runChange } from '../../../operations/runner/run-change.js';
 import {
   authChange,
   observeAuth,
+  observeGrants,
   passwordsPendingText,
 } from '../../../operations/security/clients/authentication.js';
 import {
@@ -17,7 +17,7 @@ import {
   findLockedOutClients,
   grantAccessSteps,
 } from '../../../operations/security/clients/plan/access.js';
-import { findGrantedApplications } from '../../../operations/security/clients/plan/plan-missing-users.js';
+import { describeGranted } from '../../../operations/security/clients/plan/plan-auth.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { renderTable } from '../../output/table.js';
 
@@ -26,15 +26,11 @@ export async function authStatusHandler({ stateDir }: CommandContext): Promise<C
   const { access, applications } = observed;
   const { enabled } = access;
   const locked = findLockedOutClients(applications, access);
-  const granted = findGrantedApplications(observed, []);
-  const managedPrefixes = (name: string): readonly string[] | null => {
-    const grant = granted.find((each) => each.name === name)?.grant;
-    return grant !== undefined && ownerOf(name, access) === 'coordinator' ? prefixesOf(grant) : null;
-  };
+  const { grants, revoked } = await observeGrants(observed);
   const users = access.users.map(({ name, roles }) => ({
     name,
     roles,
-    prefixes: managedPrefixes(name),
+    prefixes: grants.get(name) ?? null,
     usedBy: [
       ...(name === 'root' ? ['operator', 'agents'] : []),
       ...(applications.some((each) => each.name === name) ? [name] : []),
@@ -52,9 +48,14 @@ export async function authStatusHandler({ stateDir }: CommandContext): Promise<C
       stateText(enabled),
       ...(rows.length === 0 ? [] : [renderTable(['USER', 'ROLES', 'KEYS', 'USED BY'], rows)]),
     ].join('\n\n'),
-    exit: enabled && locked.length > 0 ? 'degraded' : 'ok',
+    exit: enabled && locked.length + revoked.length > 0 ? 'degraded' : 'ok',
     notes: enabled
-      ? [...locked.map(describeLockedOutClient), ...grantAccessSteps(locked, observed).map(nextStep)]
+      ? [
+          ...locked.map(describeLockedOutClient),
+          ...revoked.map((name) => `${name}: it is revoked, but its user still exists`),
+          ...grantAccessSteps(locked, observed).map(nextStep),
+          ...revoked.map((name) => nextStep(`${coordinator()} certs revoke ${name}`)),
+        ]
       : // Only the plan of `auth enable` knows which users it can create.
         [...locked.map(describeLockedOutClient), nextStep(`${coordinator()} auth enable`)],
   };
@@ -105,6 +106,7 @@ async function authSwitch(
         : stateText(enabled && hostSteps === undefined),
     notes: [
       ...notes,
+      ...(kind === 'done' ? describeGranted(plan) : []),
       ...(hostSteps ?? []).map(nextStep),
       ...(isDone && key === !enabled
         ? [`also set authentication: ${enabled} in your topology file, or the next apply reverts this`]

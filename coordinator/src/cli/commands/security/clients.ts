@@ -10,7 +10,7 @@ import type { CommandContext } from '../../../base/context.js';
 import { goDurationText, monthsWarning } from '../../../base/durations.js';
 import { Failure } from '../../../base/failure.js';
 import { type CommandView, withUnmet } from '../../../base/view.js';
-import { describeGrant, prefixesOf, rolesOf } from '../../../cluster/auth/plan/users.js';
+import { grantedText, prefixesOf, rolesOf } from '../../../cluster/auth/plan/users.js';
 import { resultOfChange, runChange } from '../../../operations/runner/run-change.js';
 import { clientCertificateChange } from '../../../operations/security/clients/client-change.js';
 import { listClients } from '../../../operations/security/clients/list-clients.js';
@@ -126,7 +126,7 @@ function userNotes({ name, program }: ClientApplication, user: UserPlan, hasPass
     ];
   if (user.kind !== 'managed') return [];
   return [
-    `granted: the etcd user ${name} has ${describeGrant(user.grant)}`,
+    grantedText(name, user.grant),
     ...(hasPasswordFile ? [`log in as ${name}, with the password in the file "${passwordFileName}"`] : []),
     ...(program === 'patroni'
       ? [

@@ -28,6 +28,10 @@ export function prefixesOf(grant: Grant): readonly string[] {
   return grant === 'root' ? [] : grant;
 }
 
+export function grantedText(name: string, grant: Grant): string {
+  return `granted: the etcd user ${name} has ${describeGrant(grant)}`;
+}
+
 export function describeGrant(grant: Grant): string {
   if (grant === 'root') return 'the root role, which compaction requires';
   return grant.length === 0 ? 'access to no keys' : `read and write access to ${grant.join(', ')}`;

@@ -59,19 +59,19 @@ export function disconnectOverride(isGiven: boolean, effect: string): Override {
  * Refuses a change that a conflict blocks, with every step in order. Otherwise, returns one warning for each conflict.
  *
  * @param disconnectClients the value of `--disconnect-clients`, or `emergency` for a repair, which is never refused
- * @param hints shell comments that precede the steps
+ * @param advice `hints` are shell comments that precede the steps, and `redirection` ends the repeated command
  */
 export function guardPatroniConflicts(
   conflicts: readonly PatroniConflict[],
   disconnectClients: boolean | 'emergency',
-  hints: readonly string[] = [],
+  { hints = [], redirection }: { readonly hints?: readonly string[]; readonly redirection?: string } = {},
 ): Warning[] {
   if (disconnectClients !== 'emergency' && conflicts.some(({ severity }) => severity === 'blocks'))
     refuseHarm(
       {
         what: 'this change can demote a PostgreSQL primary, or keep Patroni from starting',
         where: conflicts.map(({ message }) => message),
-        next: [...hints, ...stepsAroundChange(conflicts)].join('\n'),
+        next: [...hints, ...stepsAroundChange(conflicts, redirection)].join('\n'),
       },
       disconnectOverride(disconnectClients, 'accepts that risk'),
     );
@@ -85,7 +85,7 @@ export function guardPatroniConflicts(
 }
 
 /** patronictl fails to pause or resume a cluster twice, so the conflicts that last until after the change share a pause. */
-export function stepsAroundChange(conflicts: readonly PatroniConflict[]): string[] {
+export function stepsAroundChange(conflicts: readonly PatroniConflict[], redirection = ''): string[] {
   const separate = conflicts.filter(({ after }) => after.length === 0);
   const lasting = conflicts.filter(({ after }) => after.length > 0);
   // Nothing in etcd shows that use_proxies is set, so only the operator can confirm it.
@@ -95,7 +95,7 @@ export function stepsAroundChange(conflicts: readonly PatroniConflict[]): string
   return withPatronictlHint([
     ...separate.flatMap(({ before }) => before),
     ...new Set(lasting.flatMap(({ before }) => before)),
-    `${rerunCommandWithoutDryRun()}${needsOverride ? ' --disconnect-clients' : ''}`,
+    `${rerunCommandWithoutDryRun()}${needsOverride ? ' --disconnect-clients' : ''}${redirection}`,
     ...stepsAfterChange(conflicts),
   ]);
 }

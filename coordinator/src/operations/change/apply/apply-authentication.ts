@@ -15,7 +15,7 @@ import { openMaintenanceContext } from '../../../cluster/record/open-maintenance
 import { isInstallSourceChange } from '../../../store/topology/changes/change-rules.js';
 import type { AuditedSteps, ResourceScope } from '../../runner/change.js';
 import { authChange, passwordsPendingText } from '../../security/clients/authentication.js';
-import { type AuthPlan, describeAuthPlan } from '../../security/clients/plan/plan-auth.js';
+import { type AuthPlan, describeAuthPlan, describeGranted } from '../../security/clients/plan/plan-auth.js';
 import type { ApplyChange, ApplyObservation } from './apply-change.js';
 import type { ApplyPlan, AuthenticationPreview } from './plan/apply-facts.js';
 
@@ -63,6 +63,9 @@ export async function previewAuthentication(
 
 /** Returns what remains unmet after the plan has run, and shows the steps that must follow it. */
 export function reportAuthentication({ terminal }: CommandContext, plan: AuthPlan): string[] {
+  for (const line of describeGranted(plan)) terminal.show(line);
+  for (const step of ['enable', 'disable'] as const)
+    if (plan.steps.includes(step)) terminal.show(`authentication is ${step}d`);
   if (plan.hostSteps !== undefined)
     return [withNextStep(passwordsPendingText, `\n  ${plan.hostSteps.join('\n  ')}`)];
   for (const step of stepsAfterChange(plan.patroniConflicts ?? []))
@@ -156,6 +159,9 @@ function pendingStage(
 function skipped(enabled: boolean, why: string, next: string): AuthenticationPreview {
   return {
     kind: 'skipped',
-    why: withNextStep(`authentication: ${enabled} is not in effect: ${why}`, next.replaceAll('\n', '\n  ')),
+    why: withNextStep(
+      `authentication: ${enabled} is not in effect: ${why}`,
+      next.includes('\n') ? `\n${next}`.replaceAll('\n', '\n  ') : next,
+    ),
   };
 }

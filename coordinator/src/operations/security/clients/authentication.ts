@@ -6,7 +6,8 @@ import { queryAgents } from '../../../cluster/agents/query-agents.js';
 import { confirmAuth, readAuthRecord } from '../../../cluster/auth/auth-drift.js';
 import { readAuthState, withAuthClient } from '../../../cluster/auth/auth-state.js';
 import { ensureEtcdLogin } from '../../../cluster/auth/etcd-login.js';
-import { readMemberNames } from '../../../cluster/auth/managed-users.js';
+import { readGrant, readMemberNames } from '../../../cluster/auth/managed-users.js';
+import { ownerOf, prefixesOf } from '../../../cluster/auth/plan/users.js';
 import { combineNodeFailures } from '../../../cluster/link/connect.js';
 import type { NodeLink } from '../../../cluster/link/dial-node.js';
 import { observeMembers } from '../../../cluster/members/observe-members.js';
@@ -15,7 +16,7 @@ import { desiredNodes } from '../../../cluster/record/bootstrapped-record.js';
 import type { Cluster } from '../../../cluster/record/open-cluster.js';
 import { type MaintenanceContext, openMaintenanceContext } from '../../../cluster/record/open-maintenance.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
-import { applicationUserPath } from '../../../store/ca/application-users.js';
+import { applicationUserPath, readApplicationUsers } from '../../../store/ca/application-users.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { withAuthentication } from '../../../store/topology/changes/edit.js';
@@ -117,6 +118,27 @@ export async function observeAuth(stateDir: string): Promise<ObservedAuth> {
     isUnrecorded: [recorded?.enabled ?? false, topology.authentication].includes(!access.enabled),
     userFile: (name) => state.file(applicationUserPath(name)),
   };
+}
+
+/** Returns the prefixes that etcd grants each managed user, and the revoked applications whose users still exist. */
+export async function observeGrants({
+  maintenance,
+  members,
+  access,
+}: ObservedAuth): Promise<{ grants: ReadonlyMap<string, readonly string[]>; revoked: string[] }> {
+  const managed = access.users.filter(({ name }) => ownerOf(name, access) === 'coordinator');
+  const grants = await withAuthClient({ ...maintenance, observe: async () => members }, (client) =>
+    Promise.all(
+      managed.map(
+        async ({ name }) => [name, prefixesOf((await readGrant(client, access, name)) ?? [])] as const,
+      ),
+    ),
+  );
+  const recorded = await readApplicationUsers(maintenance.cluster.state);
+  const revoked = recorded.filter(
+    ({ username, isRevoked }) => isRevoked && managed.some(({ name }) => name === username),
+  );
+  return { grants: new Map(grants), revoked: revoked.map(({ username }) => username) };
 }
 
 /** The last part of a bootstrap. It has no guards and no rollback, because no application can use the cluster yet. */

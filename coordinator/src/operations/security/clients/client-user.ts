@@ -18,7 +18,7 @@ import {
 import type { IssuedCertificate } from '../../../store/ca/ledger/issued-certificates.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { AuditedSteps } from '../../runner/change.js';
-import { type ClientApplication, logsInWithPassword } from './plan/access.js';
+import { type ClientApplication, logsInWithPassword, redirectionOf } from './plan/access.js';
 import type { ManagedUserPlan, UserFacts, UserPlan } from './plan/plan-user.js';
 
 export interface UserResult {
@@ -82,7 +82,7 @@ export async function applyUserPlan(
     // The repeated command changes the grant of an existing user, with its guards.
     const isDeferred = plan.kind === 'unreachable' && recorded?.password !== undefined;
     if (plan.grant !== undefined && !isDeferred)
-      await save({ username, password: recorded?.password, grant: plan.grant });
+      await save({ username, password: recorded?.password, grant: plan.grant, isDefault: plan.isDefault });
     if (plan.kind === 'disabled') return {};
     const what =
       recorded?.password === undefined
@@ -92,21 +92,25 @@ export async function applyUserPlan(
   }
   const password = plan.update.setsPassword ? generatePassword() : recorded?.password;
   const user = { username, password, grant: plan.grant, isDefault: plan.isDefault };
-  // A password is recorded before etcd has it, so that it is never lost. A new grant is recorded afterward, so that a
-  // repeated command still withdraws the previous one.
-  if (plan.update.setsPassword) await save({ ...(kept ?? user), password });
+  // An existing user's record changes after etcd. An interrupted command then still withdraws the previous grant when it
+  // is repeated, and a restore never installs a password that was not delivered.
+  const isNew = observed.user.granted === undefined;
+  if (isNew) await save(user);
   const outcome = await operation.step('create or update the etcd user', () =>
     updateEtcd(user, plan, observed),
   );
   if (outcome instanceof Failure) {
     const what = `${username} has a certificate, but its user and role may be incomplete: ${outcome.parts.what}`;
-    return { password: printed(password), unmet: { what, next: repeatAdvice(application) } };
+    return {
+      password: printed(isNew ? password : recorded?.password),
+      unmet: { what, next: repeatAdvice(application) },
+    };
   }
-  if (plan.update.revokesOtherPrefixes) await save(user);
+  if (!isNew && (plan.update.revokesOtherPrefixes || plan.update.setsPassword)) await save(user);
   if (outcome.isPasswordValid || !logsInWithPassword(application)) return { password: printed(password) };
   // Resetting a password that was changed by hand, or whose record is lost, would lock the application out.
   const what = `the state directory does not have the current password of ${username}; keep it in the application's configuration, or replace it`;
-  return { unmet: { what, next: `${rerunCommandWithFlag('--new-password')}${redirection(application)}` } };
+  return { unmet: { what, next: `${rerunCommandWithFlag('--new-password')}${redirectionOf(application)}` } };
 }
 
 async function updateEtcd(
@@ -128,9 +132,5 @@ async function updateEtcd(
 }
 
 function repeatAdvice(application: ClientApplication): string {
-  return `${rerunCommand()}${redirection(application)}   # once etcd serves again; see ${coordinator()} status`;
-}
-
-function redirection({ name, program }: ClientApplication): string {
-  return program === 'patroni' ? ` > ${name}.yml` : '';
+  return `${rerunCommand()}${redirectionOf(application)}   # once etcd serves again; see ${coordinator()} status`;
 }

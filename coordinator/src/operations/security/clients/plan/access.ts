@@ -119,14 +119,23 @@ export function grantAccessSteps(
     if (ownerOf(name, access) === 'operator')
       return [
         `eval "$(${coordinator()} env)"; etcdctl user delete ${name}   # it was created by hand; to keep it, grant it a role instead`,
-        `${reissue}${prefixOptions(application, suggested.get(name))}`,
+        `${reissue}${grantOptions(application, suggested.get(name))}`,
       ];
-    return [grant === undefined ? `${reissue}${prefixOptions(application, suggested.get(name))}` : reissue];
+    return [grant === undefined ? `${reissue}${grantOptions(application, suggested.get(name))}` : reissue];
   });
 }
 
-function prefixOptions({ program }: ClientApplication, prefixes: readonly string[] = []): string {
+function grantOptions({ program }: ClientApplication, prefixes: readonly string[] = []): string {
   if (program === 'kube-apiserver') return '';
-  if (prefixes.length > 0) return prefixes.map((prefix) => ` --prefix ${shellQuote(prefix)}`).join('');
+  if (prefixes.length > 0) return prefixOptions(prefixes);
   return `${prefixPlaceholder}${program === 'patroni' ? ', such as /service/SCOPE/' : ''}`;
+}
+
+export function prefixOptions(prefixes: readonly string[]): string {
+  return prefixes.map((prefix) => ` --prefix ${shellQuote(prefix)}`).join('');
+}
+
+/** Ends a repeated command, so that Patroni's section goes to the guide's file instead of the terminal. */
+export function redirectionOf({ name, program }: ClientApplication): string {
+  return program === 'patroni' ? ` > ${name}.yml` : '';
 }

@@ -57,7 +57,7 @@ function prefixProblem(prefix: string): string | undefined {
   return /,\s*\//.test(prefix) ? 'is a list' : undefined;
 }
 
-/** Throws Failure if the default prefixes include another application's keys. */
+/** Throws Failure if prefixes that the operator has not named include another application's keys. */
 export function refuseSharedDefault(
   name: string,
   prefixes: readonly string[],
@@ -67,13 +67,17 @@ export function refuseSharedDefault(
   if (taken === undefined) return;
   throw new Failure({
     exit: 'refused',
-    what: `the default prefix of ${name}, ${prefixes.join(', ')}, includes the keys of ${taken.owner}`,
+    what: `without --prefix, ${name} would get ${prefixes.join(', ')}, which includes the keys of ${taken.owner}`,
     next: `${rerunCommand()}${prefixPlaceholder}`,
   });
 }
 
 /** Explicit prefixes may share keys, but not by accident, as `/service/db1` does with `/service/db10/`. */
-export function checkSharedPrefixes(prefixes: readonly string[], claims: readonly Claim[]): Warning[] {
+export function checkSharedPrefixes(
+  prefixes: readonly string[],
+  claims: readonly Claim[],
+  withSlash = (prefix: string): string => rerunCommandWithArgument(prefix, `${prefix}/`),
+): Warning[] {
   return prefixes.flatMap((prefix) => {
     const shared = [...wellKnownClaims, ...claims].filter((claim) => claim.prefix.startsWith(prefix));
     const isOpenEnded = /[\p{L}\p{N}]$/u.test(prefix);
@@ -84,7 +88,7 @@ export function checkSharedPrefixes(prefixes: readonly string[], claims: readonl
       throw new Failure({
         exit: 'refused',
         what: `--prefix ${prefix} also matches ${sibling.prefix}, the keys of ${sibling.owner}`,
-        next: rerunCommandWithArgument(prefix, `${prefix}/`),
+        next: withSlash(prefix),
       });
     const owners = [...new Set(shared.map(({ owner }) => owner))].join(', ');
     return [

@@ -176,3 +176,11 @@ it('a certificate with a common name gets a warning about the gateway, also befo
     warning,
   );
 });
+
+it('refuses a recorded prefix that reaches a sibling by accident', () => {
+  const applications = [
+    { ...patroniNamed('db1'), grant: ['/service/db1'] },
+    { ...patroniNamed('db10'), grant: ['/service/db10/'] },
+  ];
+  expect(refusal(facts({ applications }))?.next).toContain('certs client db1 --prefix /service/db1/');
+});

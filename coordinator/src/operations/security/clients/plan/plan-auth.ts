@@ -7,7 +7,7 @@ import { type Warning, warning } from '../../../../base/advice/warning.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
 import { runningVersions } from '../../../../cluster/agents/plan/versions.js';
 import { type AuthTopology, authRisks } from '../../../../cluster/auth/plan/authentication.js';
-import { describeGrant, ownerOf, prefixesOf } from '../../../../cluster/auth/plan/users.js';
+import { describeGrant, grantedText, ownerOf, prefixesOf } from '../../../../cluster/auth/plan/users.js';
 import type { ClusterState } from '../../../../cluster/members/plan/member-states.js';
 import {
   findConflictsOfChange,
@@ -21,6 +21,7 @@ import { logsInWithPassword } from './access.js';
 import { isCovered } from './grants.js';
 import {
   type AccessFacts,
+  checkRecordedPrefixes,
   findGrantedApplications,
   type GrantedApplication,
   gatewayWarnings,
@@ -66,6 +67,10 @@ export interface AuthPlan {
 
 export function describeAuthStep(step: AuthStep): string {
   return stepDescriptions[step];
+}
+
+export function describeGranted({ users = [] }: AuthPlan): string[] {
+  return users.map(({ name, grant }) => grantedText(name, grant));
 }
 
 function describeUserStep({ name, grant }: GrantedApplication): string {
@@ -117,6 +122,7 @@ export function planAuthEnable(facts: AuthFacts, disconnectClients = false): Aut
   const warnings = [
     // Without authentication, the same clients have at least as much access.
     ...risks.map(({ why }) => warning('existing', why)),
+    ...checkRecordedPrefixes(users),
     ...gatewayWarnings(facts.applications).map((text) => warning('unknown', text)),
   ];
   if (clientHosts.length > 0)
@@ -127,19 +133,30 @@ export function planAuthEnable(facts: AuthFacts, disconnectClients = false): Aut
       ),
     );
   const withPasswords = users.filter(logsInWithPassword);
+  const others = withPasswords.filter(
+    ({ grant }) => !running.some(({ prefix }) => isCovered(prefix, prefixesOf(grant))),
+  );
   const hints = withPasswords.map(
     ({ name }) => `# the username and password of ${name} are in ${facts.userFile(name)} on this host`,
   );
   const isNew = ({ name, isManaged }: GrantedApplication): boolean =>
     !isManaged || ownerOf(name, access) === 'none';
   if (!disconnectClients && withPasswords.some(isNew)) {
-    const others = withPasswords
-      .filter(({ grant }) => !running.some(({ prefix }) => isCovered(prefix, prefixesOf(grant))))
-      .map(({ name }) => `on every host of ${name}: set the username and password, then restart it`);
-    const hostSteps = [...hints, ...others, ...stepsAroundChange(patroniConflicts)];
+    const hostSteps = [
+      ...hints,
+      ...others.map(({ name }) => `on every host of ${name}: set the username and password, then restart it`),
+      ...stepsAroundChange(patroniConflicts),
+    ];
     return { users, steps: [], hostSteps, warnings };
   }
-  warnings.push(...guardPatroniConflicts(patroniConflicts, disconnectClients, hints));
+  for (const { name } of others)
+    warnings.push(
+      warning(
+        'unknown',
+        `${name} is rejected unless it logs in with the password in ${facts.userFile(name)}`,
+      ),
+    );
+  warnings.push(...guardPatroniConflicts(patroniConflicts, disconnectClients, { hints }));
   return { users, steps: ['addRoot', 'enable', 'confirm'], warnings, patroniConflicts };
 }
 

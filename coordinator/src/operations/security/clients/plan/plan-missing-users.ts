@@ -1,7 +1,7 @@
 /** Finds the users that `auth enable` can create without a guess, and refuses if an application would still lose access. */
 import type { RunningPatroni } from '@etcd-agent/etcd';
-import { shellQuote } from '../../../../base/advice/shell-quote.js';
 import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
+import type { Warning } from '../../../../base/advice/warning.js';
 import { Failure } from '../../../../base/failure.js';
 import type { EtcdAuthState } from '../../../../cluster/auth/auth-state.js';
 import { ownerOf, prefixesOf } from '../../../../cluster/auth/plan/users.js';
@@ -16,9 +16,10 @@ import {
   describeLockedOutClient,
   findLockedOutClients,
   grantAccessSteps,
+  prefixOptions,
 } from './access.js';
 import { reissueCommand } from './deployment.js';
-import { defaultGrant, isCovered, reservedNameProblem } from './grants.js';
+import { checkSharedPrefixes, defaultGrant, isCovered, reservedNameProblem } from './grants.js';
 
 export interface AccessFacts {
   readonly access: EtcdAuthState;
@@ -50,6 +51,23 @@ function evidentGrant(
   const prefixes = [...new Set(own.map(({ prefix }) => scopePrefixOf(prefix)))];
   // Two namespaces can have a scope of this name.
   return prefixes.length === 1 ? prefixes : undefined;
+}
+
+/** `certs client` does not check the prefixes that it only records. */
+export function checkRecordedPrefixes(granted: readonly GrantedApplication[]): Warning[] {
+  const claims = granted.flatMap(({ name, grant }) =>
+    prefixesOf(grant).map((prefix) => ({ owner: name, prefix })),
+  );
+  return granted.flatMap((application) => {
+    const own = prefixesOf(application.grant);
+    const withSlash = (open: string): string =>
+      `${reissueCommand(application)}${prefixOptions(own.map((prefix) => (prefix === open ? `${prefix}/` : prefix)))}`;
+    return checkSharedPrefixes(
+      own,
+      claims.filter(({ owner }) => owner !== application.name),
+      withSlash,
+    );
+  });
 }
 
 /** Throws Failure if an application or a running Patroni has no access, even with the users of `granted`. */
@@ -117,7 +135,7 @@ function servePatroniStep(prefix: string, applications: readonly ClientApplicati
   const command =
     named === undefined
       ? patroniClientCommands([prefix]).join()
-      : `${reissueCommand(named)} --for patroni --prefix ${shellQuote(prefix)}`;
+      : `${reissueCommand(named)} --for patroni${prefixOptions([prefix])}`;
   return `${command}   # deploy it before you continue`;
 }
 

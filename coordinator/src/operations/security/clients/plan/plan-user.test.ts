@@ -143,3 +143,16 @@ it('a renewal invents no login for a running Patroni of another name', () => {
     plan(application('db', 'patroni'), {}, facts).kind,
   ]).toEqual(['manual', 'managed']);
 });
+
+it("a revoked application gets its keys back, unless they include another application's", () => {
+  const reissue = (grant: string[]) =>
+    plan(application('app'), {}, { users: [{ username: 'app', grant, isRevoked: true }] });
+  expect(reissue(['/orders/'])).toMatchObject({ grant: ['/orders/'], update: { setsPassword: true } });
+  expect(() => reissue(['/'])).toThrow('includes the keys of');
+});
+
+it('the advice to keep a withdrawn default also keeps the new one', () => {
+  expect(plan(application('db', 'patroni'), {}, existing('db', ['/db/'], true))).toMatchObject({
+    warnings: [expect.stringContaining('--prefix /service/db/ --prefix /db/ > db.yml')],
+  });
+});

@@ -1,6 +1,5 @@
 /** Plans what `certs client` does about the application's etcd user. */
 import { suggestedStageCommand } from '../../../../base/advice/apply-commands.js';
-import { shellQuote } from '../../../../base/advice/shell-quote.js';
 import {
   coordinator,
   rerunCommand,
@@ -21,7 +20,7 @@ import type { PatroniObservation } from '../../../../cluster/patroni/plan/facts.
 import { defaultPatroniPrefix, scopePrefixOf } from '../../../../cluster/patroni/plan/patronictl.js';
 import type { ApplicationUser } from '../../../../store/ca/application-users.js';
 import type { Grant } from '../../../../store/state/records.js';
-import { type ClientApplication, logsInWithPassword } from './access.js';
+import { type ClientApplication, logsInWithPassword, prefixOptions, redirectionOf } from './access.js';
 import {
   checkSharedPrefixes,
   defaultGrant,
@@ -55,7 +54,11 @@ export interface UserFacts {
 
 export type UserPlan =
   /** `grant` is to be recorded. */
-  | { readonly kind: 'disabled' | 'unreachable'; readonly grant: Grant | undefined }
+  | {
+      readonly kind: 'disabled' | 'unreachable';
+      readonly grant: Grant | undefined;
+      readonly isDefault?: true;
+    }
   /** `roles` is undefined if no user has the application's name. */
   | { readonly kind: 'manual'; readonly roles: readonly string[] | undefined }
   | ManagedUserPlan;
@@ -93,7 +96,12 @@ export function planUser(application: ClientApplication, request: UserRequest, f
       `cannot issue a certificate for this name: ${reserved}`,
       rerunCommandWithArgument(name, `${name}-app`),
     );
-  if (access === undefined) return { kind: 'unreachable', grant: given };
+  if (newPassword && !logsInWithPassword(application))
+    throw refusal(
+      `${name} logs in with its certificate, and uses no password`,
+      `to replace its key: ${coordinator()} certs revoke ${name}`,
+    );
+  if (access === undefined) return planUnreachable(application, given, facts);
   if (given === undefined && owner === 'none' && mayUseOtherLogin(application, facts))
     return { kind: 'manual', roles: undefined };
   if (owner !== 'operator')
@@ -104,6 +112,20 @@ export function planUser(application: ClientApplication, request: UserRequest, f
       `use another application name, or change that user with etcdctl: eval "$(${coordinator()} env)"`,
     );
   return { kind: 'manual', roles: access.users.find((user) => user.name === name)?.roles ?? [] };
+}
+
+/** A new application's grant is recorded, so that `auth enable` and `auth status` know it too. */
+function planUnreachable(
+  application: ClientApplication,
+  given: readonly string[] | undefined,
+  facts: UserFacts,
+): UserPlan {
+  const { name, program } = application;
+  if (given !== undefined || facts.isRenewal || facts.users.some(({ username }) => username === name))
+    return { kind: 'unreachable', grant: given };
+  const grant = defaultGrant(name, program);
+  refuseSharedDefault(name, prefixesOf(grant), claimsOfOthers(application, facts));
+  return { kind: 'unreachable', grant, isDefault: true };
 }
 
 /** An adopted Patroni can log in under another name than its certificate has. A guessed login would lock it out. */
@@ -132,7 +154,9 @@ function planManagedUser(
   const grant = chosen ?? defaultGrant(name, application.program);
   const isChanged = JSON.stringify(grant) !== JSON.stringify(recorded?.grant);
   const claims = claimsOfOthers(application, facts);
-  if (chosen === undefined && (isChanged || isNew)) refuseSharedDefault(name, prefixesOf(grant), claims);
+  const isAssumed =
+    chosen === undefined ? isChanged || isNew : given === undefined && recorded?.isRevoked === true;
+  if (isAssumed) refuseSharedDefault(name, prefixesOf(grant), claims);
   const usesPassword = logsInWithPassword(application);
   const isPasswordInUse = usesPassword && facts.granted !== undefined && !recorded?.isRevoked;
   const update = {
@@ -153,9 +177,24 @@ function planManagedUser(
   });
   const warnings = [
     ...checkSharedPrefixes(given ?? [], claims),
-    ...checkWithdrawal(application, { withdrawn, grant }, facts, disconnectClients),
-    ...guardPatroniConflicts(conflicts, disconnectClients),
+    ...checkWithdrawal(
+      application,
+      { withdrawn, grant, isGiven: given !== undefined },
+      facts,
+      disconnectClients,
+    ),
+    ...guardPatroniConflicts(conflicts, disconnectClients, { redirection: redirectionOf(application) }),
   ];
+  const extra = update.revokesOtherPrefixes
+    ? []
+    : inUse.filter((prefix) => !isCovered(prefix, prefixesOf(grant)));
+  if (extra.length > 0 && grant !== 'root')
+    warnings.push(
+      warning(
+        'existing',
+        `its role in etcd also grants ${extra.join(', ')}; --prefix replaces all its prefixes`,
+      ),
+    );
   if (application.program === 'kube-apiserver' && given !== undefined)
     warnings.push(
       warning(
@@ -183,13 +222,17 @@ function claimsOfOthers({ name, program }: ClientApplication, { users, patroni }
 
 function checkWithdrawal(
   application: ClientApplication,
-  { withdrawn, grant }: { readonly withdrawn: readonly string[]; readonly grant: Grant },
+  {
+    withdrawn,
+    grant,
+    isGiven,
+  }: { readonly withdrawn: readonly string[]; readonly grant: Grant; readonly isGiven: boolean },
   { patroni }: UserFacts,
   disconnectClients: boolean,
 ): Warning[] {
   if (withdrawn.length === 0) return [];
   const keep = (prefixes: readonly string[]): string =>
-    rerunCommand(...prefixes.map((prefix) => `--prefix ${shellQuote(prefix)}`));
+    `${rerunCommand()}${prefixOptions([...(isGiven ? [] : prefixesOf(grant)), ...prefixes])}${redirectionOf(application)}`;
   const lost = (logsInWithPassword(application) ? (patroni?.search.clusters ?? []) : [])
     .map(({ prefix }) => scopePrefixOf(prefix))
     .filter((prefix) => isCovered(prefix, withdrawn) && !isCovered(prefix, prefixesOf(grant)));
