@@ -25,7 +25,7 @@ import {
   waitForAgentPort,
   waitForHealthyCluster,
 } from './lab/operator.js';
-import { runDir } from './lab/paths.js';
+import { agentTlsOptions, runDir } from './lab/paths.js';
 import { expectRefused, unitProperty } from './lab/services.js';
 
 const dataDir = '/var/lib/etcd/default.etcd';
@@ -74,7 +74,7 @@ function defineTests(lab: Lab): void {
     const tool = await etcd1.must('sh', '-c', 'command -v etcdutl || command -v etcdctl');
     const pauseFile = '/run/hold-defrag';
     const big = Array.from({ length: 17 }, (_, at) => `big/${at}`);
-    const credentials = '--cacert=etcd-root-ca.pem --cert=etcd.pem --key=etcd-key.pem --command-timeout=60s';
+    const credentials = `${agentTlsOptions.join(' ')} --command-timeout=60s`;
     const put = `ETCDCTL_API=3 etcdctl --endpoints=https://${etcd0.address}:2379 ${credentials} put`;
     const fill = `for key; do yes | head -c 1048576 | ${put} $key || exit; done`;
     await etcd0.must('env', '-C', '/etc/etcd', 'sh', '-c', fill, 'sh', ...big);
@@ -224,11 +224,10 @@ function waitForEvent(host: LabHost, sinceMs: number, pattern: RegExp): Promise<
 }
 
 function etcdctl(host: LabHost, ...args: string[]): Promise<string> {
-  const tlsFiles = ['--cacert=etcd-root-ca.pem', '--cert=etcd.pem', '--key=etcd-key.pem'];
   const words = ['-C', '/etc/etcd', 'ETCDCTL_API=3', 'etcdctl', `--endpoints=https://${host.address}:2379`];
   // etcdctl's defaults are 2 s and 5 s.
   const timeoutFlags = ['--dial-timeout=20s', '--command-timeout=60s'];
-  return host.must('env', ...words, ...tlsFiles, ...timeoutFlags, ...args);
+  return host.must('env', ...words, ...agentTlsOptions, ...timeoutFlags, ...args);
 }
 
 async function quarantinedDirs(host: LabHost): Promise<string[]> {

@@ -17,7 +17,7 @@ import {
   waitForExplanation,
   waitForHealthyCluster,
 } from './lab/operator.js';
-import { checkoutDir } from './lab/paths.js';
+import { agentTlsOptions, checkoutDir } from './lab/paths.js';
 import {
   expectRefused,
   expectStartFails,
@@ -227,7 +227,7 @@ function defineTests(lab: Lab): void {
       'systemd-run --unit manual --uid etcd -p EnvironmentFile=/etc/etcd/etcd.conf etcd --max-wals 1 --snapshot-count 10',
     );
     installEtcdctl(etcd0);
-    const credentials = '--cacert etcd-root-ca.pem --cert etcd.pem --key etcd-key.pem';
+    const credentials = agentTlsOptions.join(' ');
     const put = `ETCDCTL_API=3 etcdctl --endpoints https://${etcd0.address}:2379 ${credentials} put large`;
     await etcd0.sh(`cd /etc/etcd; for write in $(seq 70); do head -c 1048576 /dev/zero | ${put}; done`);
     await pollUntil('the segment is purged', 240_000, async () => {

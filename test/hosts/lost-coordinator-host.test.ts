@@ -160,7 +160,7 @@ coordinator apply -f cluster.adopted.yaml --converge --package etcd-agent_*.deb`
       expect(await application!.missingOn(host)).toEqual([]);
       expect(await exitCodeAs('revoked', etcd0, host)).not.toBe(0);
     }
-    await replayShellBlock(etcd0, 'coordinator certs client renewed');
+    await replayShellBlock(etcd0, `coordinator certs client renewed --prefix ${writtenKeyPrefix}`);
     for (const host of lab.hosts) expect(await exitCodeAs('renewed', etcd0, host), host.name).toBe(0);
   });
 }

@@ -23,7 +23,7 @@ import { journalSince, repeatedLines } from './lab/journal.js';
 import type { Lab } from './lab/lab.js';
 import { eventsSince, labTopology } from './lab/operator.js';
 import { agentPackage } from './lab/packages.js';
-import { fiveHostNames, runDir } from './lab/paths.js';
+import { agentTlsOptions, fiveHostNames, runDir } from './lab/paths.js';
 import { expectStartFails, unitProperty, waitForUnitStatus } from './lab/services.js';
 import { allowRootLogin, sshConfig } from './lab/ssh.js';
 import { WebhookReceiver } from './lab/webhook.js';
@@ -145,8 +145,11 @@ function defineTests(lab: Lab): void {
   test('etcd is upgraded on the remaining nodes', async () => {
     const install = { from: 'file', ...etcdArchive(runDir, '3.5.37') };
     topology = topology.replace(/^etcd:\n/m, `etcd:\n  install: ${JSON.stringify(install)}\n`);
+    // An upgrade from 3.4 needs this, and the topology then enables it again.
+    await lab.expect(0, 'auth', 'disable', '--yes');
     await task(() => converge(world.hosts));
     await expectVersion(lab, '3.5.37');
+    expect((await lab.expect(0, 'auth', 'status')).stdout).toContain('authentication is enabled');
   });
 
   test('restart --reboot reboots every host, and the cluster is healthy with no lost writes', () =>
@@ -243,7 +246,7 @@ async function repairManually(world: HostsWorld, host: LabHost, stepMs: number):
   const endpoints = world.hosts
     .filter((each) => each !== host)
     .map(({ address }) => `https://${address}:2379`);
-  const tls = '--cacert=/etc/etcd/etcd-root-ca.pem --cert=/etc/etcd/etcd.pem --key=/etc/etcd/etcd-key.pem';
+  const tls = agentTlsOptions.join(' ');
   const etcdctl = `etcdctl ${tls} --endpoints=${endpoints.join()}`;
 
   await sleep(connectedMs);

@@ -65,6 +65,7 @@ function defineTests(lab: Lab): void {
   test('upgrade resumes after a host loses power while switching binaries', async () => {
     const { file, sha256 } = etcdArchive(runDir, '3.5.37');
     await setEtcdSource(lab, `{ from: file, file: "${file}", sha256: "${sha256}" }`);
+    await lab.expect(0, 'auth', 'disable', '--yes');
     const running = upgrade();
     const first = await waitForBinarySwitch(lab.hosts);
     const second = await waitForBinarySwitch(lab.hosts.filter((host) => host !== first));
@@ -76,6 +77,7 @@ function defineTests(lab: Lab): void {
     await waitUntilHealthy(lab);
     const rerun = await upgrade();
     expect(rerun.code, rerun.stderr).toBe(0);
+    await lab.expect(0, 'auth', 'enable', '--yes');
     const { members } = await status();
     expect(members.map(({ version }) => version)).toEqual(['3.5.37', '3.5.37', '3.5.37']);
     // The agent's package extends the PATH, but does not hide the distribution's etcdctl.

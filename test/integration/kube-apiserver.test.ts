@@ -121,15 +121,7 @@ describe.runIf(needs('root', 'kube-apiserver'))('kube-apiserver', { timeout: lif
     );
     await world.must('openssl verify -CAfile root.pem -untrusted issuing.pem etc/kubernetes/etcd/client.pem');
 
-    const refused = await world.run('coordinator auth enable --yes');
-    expectExit(refused, 6);
-    await world.must(
-      `${refused.stderr
-        .split(/^ *next:/m)
-        .slice(1)
-        .join('')
-        .trimEnd()} --yes`,
-    );
+    await world.must('coordinator auth enable --yes');
     const auth = JSON.parse((await world.must('coordinator auth status -o json')).stdout);
     expect(auth).toMatchObject({ enabled: true, lockedOut: [] });
     await world.expectWritesAndCompaction();

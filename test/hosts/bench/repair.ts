@@ -3,6 +3,7 @@
  * the wipe until the new member votes and serves a linearizable read. The floor is a script that repairs the same host with
  * etcdctl and systemctl, without agents and without confirming the loss.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { memberIdFromUint64 } from '@etcd-agent/etcd';
 import { readOptions } from '../../bench/support/options.js';
@@ -13,6 +14,7 @@ import { installEtcdctl } from '../lab/etcd-packages.js';
 import { agentFromPackage, type LabHost } from '../lab/host.js';
 import type { Lab } from '../lab/lab.js';
 import { eventsSince, initCoordinator } from '../lab/operator.js';
+import { agentTlsOptions } from '../lab/paths.js';
 import { withLab } from './with-lab.js';
 
 /** The template's `repairsPerDayMax`. */
@@ -99,7 +101,7 @@ async function hasRejoined(
 async function repairByScript(host: LabHost, leader: LabHost, oldId: string): Promise<void> {
   await host.sh(`cd /etc/etcd
     export ETCDCTL_ENDPOINTS=https://${leader.address}:2379
-    export ETCDCTL_CACERT=etcd-root-ca.pem ETCDCTL_CERT=etcd.pem ETCDCTL_KEY=etcd-key.pem
+    etcdctl() { command etcdctl ${agentTlsOptions.join(' ')} "$@"; }
     etcdctl member remove ${memberIdFromUint64(oldId)}
     added=$(etcdctl member add ${host.name} --learner --peer-urls=https://${host.address}:2380)
     set -- $added

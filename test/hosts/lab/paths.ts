@@ -89,3 +89,10 @@ export const hostNames = fiveHostNames.slice(0, 3);
 function resolvedIfPresent(path: string): string {
   return existsSync(path) ? realpathSync(path) : path;
 }
+
+/** The options that make etcdctl on a node an administrator. With authentication, the member's own certificate has no user. */
+export const agentTlsOptions: readonly string[] = [
+  '--cacert=/etc/etcd/etcd-root-ca.pem',
+  '--cert=/var/lib/etcd-agent/certificates/etcd-client.pem',
+  '--key=/var/lib/etcd-agent/keys/etcd-client-key.pem',
+];

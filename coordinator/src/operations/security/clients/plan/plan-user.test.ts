@@ -71,8 +71,8 @@ it('a prefix without a final slash may not reach a sibling by accident', () => {
   expect(withPrefix('/service/')).toMatchObject({ warnings: [expect.stringContaining('db10')] });
 });
 
-it.each(['', ' /a/', '/a/\r', '/a/*', '/a/,/b/', 'x'.repeat(2_000)])(
-  'the prefix %j is a usage error',
+it.each(['', ' /a/', '/a/\r', '/a/*', '/a/,/b/', 'x'.repeat(1_025)])(
+  'a mistyped prefix is a usage error (%#)',
   (prefix) => {
     expect(() => plan(application('app'), { prefixes: [prefix] })).toThrow(/^--prefix /);
   },
@@ -103,7 +103,7 @@ it('a user that was created by hand is never changed, and its certificate stays 
     'manual',
   ]);
   expect(() => plan(application('app'), { prefixes: ['/a/'] }, facts)).toThrow('created by hand');
-  expect(() => plan(application('app'), { newPassword: true }, facts)).toThrow('created by hand');
+  expect(() => plan(application('app', 'patroni'), { newPassword: true }, facts)).toThrow('created by hand');
   const interrupted = { ...facts, access: { ...facts.access, roles: ['etcd-agent/app'] } };
   expect(plan(application('app'), {}, interrupted).kind).toBe('managed');
 });
