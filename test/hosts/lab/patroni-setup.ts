@@ -21,7 +21,7 @@ export async function setUpWithoutFailsafe(lab: Lab, database: PatroniHosts): Pr
 }
 
 /** Returns the guide's commands for a database host that has the packages and the certificate. */
-export function patroniSetup({ address }: LabHost): string {
+function patroniSetup({ address }: LabHost): string {
   const values = { '10.0.0.2': address, '10.0.0.0': address.replace(/\d+$/, '0') };
   const guide = new ManualPage('docs/guides/patroni.md', { values });
   return ['address=', 'systemctl enable --now patroni', 'rm -rf db1 db1.yml']

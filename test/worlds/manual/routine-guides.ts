@@ -87,6 +87,9 @@ export function defineRoutineGuideTests(): void {
     'init -f cluster.yaml',
     'install --package etcd-agent_*.deb',
     'install --manual --package FILE',
+    // test/integration/nospace-auth.test.ts.
+    'snapshot save FILE --from NODE',
+    'member replace NODE',
     // test/integration/grow.test.ts.
     'install etcd3 --package etcd-agent_*.deb',
   ]);

@@ -42,6 +42,7 @@ const complete = (ownCa: object) => ({
     },
     { name: 'b', address: '10.0.0.3', plaintext: false },
   ],
+  authentication: true,
   agent: { port: 2400 },
   etcd: {
     ...{ ...hostKeys, plaintext, heartbeatInterval: '250ms', electionTimeout: '3s', snapshotCount: 100_000 },
