@@ -135,6 +135,18 @@ export const shortRuns = {
       ),
     ],
   },
+  users: {
+    args: ['--applications', '20', '--rounds', '3'],
+    rows: ({ rows }) =>
+      rows.map(({ applications, issueMs, floorMs }) =>
+        beside(
+          `certs client, ${applications} applications`,
+          { median: issueMs },
+          { median: floorMs },
+          { median: issueMs / floorMs },
+        ),
+      ),
+  },
   writes: {
     args: [],
     rows: ({ oursPerSecond, floorPerSecond, ratio, ratioMin }) => [
