@@ -13,7 +13,7 @@ import type { ClusterObservation } from './cluster/observe-cluster.js';
 
 const refreshMs = 20_000;
 const resultMsMax = 60_000;
-const searchMsMax = 5_000;
+const requestMsMax = 5_000;
 /** Assumed for a member that does not respond, because a newer request could crash it. */
 const oldestSupported: EtcdVersion = { major: 3, minor: 3, patch: 0, text: '3.3.0' };
 
@@ -35,7 +35,7 @@ export async function checkPatroni(
     return { kind: 'unreadable', why: 'the agent is not connected to its member' };
   const [oldest = oldestSupported] = versions.toSorted(compareVersions);
   try {
-    const connection = { endpoint, ...credentials, deadlineMs: searchMsMax };
+    const connection = { endpoint, ...credentials, deadlineMs: requestMsMax };
     const { isAuthEnabled, patroni } = await host.readApplications(connection, oldest);
     const endangered = patroni.clusters.filter(
       ({ isPaused, members }) => isAuthEnabled && !isPaused && members.some(predatesPatroniFixes),

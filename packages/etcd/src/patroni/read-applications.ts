@@ -13,14 +13,17 @@ export interface ApplicationFacts {
 }
 
 /**
- * Requires quorum, and throws EtcdError if a request fails. The search for Patroni stops after the connection's deadline.
+ * Requires quorum, and throws EtcdError if a request fails. Without authentication, no Patroni is at risk, so a failed search
+ * for it is only part of the result.
  *
  * @param oldest the oldest etcd version in the cluster
+ * @param searchMsMax cuts the search short, so a caller that decides on a stop must not set it
  */
 export async function readApplications(
   connection: EtcdConnection,
   oldest: EtcdVersion,
   open: RpcChannelFactory,
+  searchMsMax = Number.POSITIVE_INFINITY,
 ): Promise<ApplicationFacts> {
   const rpc = openRpc(connection, open);
   const reader = new LeasedKeyReader({
@@ -31,9 +34,9 @@ export async function readApplications(
   try {
     const [isEnabled, patroni] = await Promise.all([
       isAuthEnabled(rpc, oldest),
-      findPatroniClusters(reader, connection.deadlineMs),
+      findPatroniClusters(reader, searchMsMax),
     ]);
-    if (reader.error !== undefined) throw reader.error;
+    if (isEnabled && reader.error !== undefined) throw reader.error;
     return { isAuthEnabled: isEnabled, patroni };
   } finally {
     reader.close();

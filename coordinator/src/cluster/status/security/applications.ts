@@ -30,8 +30,10 @@ export async function gatherApplicationFacts(
     record.etcdVersion,
   );
   const connection = { endpoint: member.endpoint, ...(await readAdminCredentials(state)), deadlineMs };
-  return etcdNetwork.readApplications(connection, oldest, openGrpcClient).catch((error: unknown) => {
-    if (!(error instanceof EtcdError)) throw error;
-    return error;
-  });
+  return etcdNetwork
+    .readApplications(connection, oldest, openGrpcClient, deadlineMs)
+    .catch((error: unknown) => {
+      if (!(error instanceof EtcdError)) throw error;
+      return error;
+    });
 }
