@@ -24,7 +24,8 @@ export async function withLock(directory, work) {
     );
   }
   const release = () => {
-    rmSync(lock, { recursive: true, force: true });
+    // A rename replaces an empty directory, so a waiting process could take the lock in the middle of its removal.
+    setAside(lock, { pid: process.pid, started: startTime(process.pid) });
     for (const name of readdirSync(directory)) {
       if (name.startsWith('setup.lock.stale-'))
         rmSync(join(directory, name), { recursive: true, force: true });
