@@ -23,6 +23,8 @@ const restores = [37, 42, 95, 141];
 const changes = 20;
 /** An agent is suspended between approving a restart and performing it. */
 const sleepyRestart = 3_335;
+/** A replacement's agent is killed after it has stored its spec, but before it has installed etcd's unit. */
+const killedBeforeUnit = 12_000_191;
 /** Two members are replaced without a lock, with a leader change in between. */
 const withoutLock = 137_151_630;
 /** A round ends with a replacement request, and the next round wipes another member. The two must not overlap. */
@@ -48,7 +50,7 @@ describe('a cluster under random faults', () => {
     timeout: 40 * minutes,
   }, async () => {
     const jobs = restores.flatMap((seed) => seedJobs(seed, 1, undefined, operatorSeedPrefixes.restores));
-    const changed = [sleepyRestart, 1].flatMap((from) =>
+    const changed = [sleepyRestart, killedBeforeUnit, 1].flatMap((from) =>
       seedJobs(from, from === 1 ? changes : 1, undefined, operatorSeedPrefixes.changes),
     );
     const regressions = [withoutLock, ...lateReplacements].flatMap((seed) => seedJobs(seed, 1));

@@ -155,10 +155,14 @@ const checkMethods: Models = {
       ports: { client: port, peer: port },
     };
   },
-  'preflight.probe': async ({ targets }, { outside: { address } }) => ({
+  'preflight.probe': async ({ targets }, { machine }) => ({
     results: targets.map((target) => ({
       target,
-      outcome: { kind: 'reached', sourceAddress: address },
+      // A host that has moved connects from its new address.
+      outcome: {
+        kind: 'reached',
+        sourceAddress: machine.addresses.findLast((each) => each !== '127.0.0.1')!,
+      },
       ms: 1,
     })),
   }),

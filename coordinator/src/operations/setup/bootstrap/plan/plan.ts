@@ -98,7 +98,12 @@ function stepsOf({
   );
   const isBehind = (node: BootstrapNodeFacts) => specsDiffer || generationOf(node) < record.generation;
   const behind = allNodes.filter((node) => generationOf(node) > 0 && isBehind(node));
-  const withoutSpec = nodes.filter((node) => generationOf(node) === 0);
+  // An agent stores its spec before it installs etcd's unit, so a joining node may have only the former.
+  const withoutSpec = nodes.filter(
+    (node) =>
+      generationOf(node) === 0 ||
+      (isJoining(node) && node.kind === 'linked' && node.snapshot.service.kind === 'missing'),
+  );
   return [
     enrol,
     ...(specsDiffer ? [{ kind: 'record', what: 'next' } as const] : []),
