@@ -134,7 +134,8 @@ export function linuxSystemPorts(): Pick<
     connectMaintenance: connectEtcd,
     readLatencyMetrics: (connection) => metrics.readLatencyMetrics(connection),
     largestPrefixes: scanLargestPrefixes,
-    readApplications: (connection, oldest) => readApplications(connection, oldest, openGrpcClient),
+    readApplications: (connection, oldest, searchMsMax) =>
+      readApplications(connection, oldest, openGrpcClient, searchMsMax),
     cancelDowngrade: (connection) => cancelDowngrade(connection, openGrpcClient),
   };
 }

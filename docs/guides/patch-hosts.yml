@@ -12,3 +12,10 @@
 
     - name: Reboot
       ansible.builtin.reboot:
+
+    - name: Wait until the member serves again
+      ansible.builtin.command: etcd-agent status
+      register: member
+      until: member.rc == 0
+      retries: 60
+      changed_when: false

@@ -26,7 +26,11 @@ function setUp() {
     world.duringQuery();
     return { drain: world.known[name] };
   };
-  const clock = { monotonicMs: () => time.monotonicMs, now: () => new Date(time.wallMs) };
+  const clock = {
+    monotonicMs: () => time.monotonicMs,
+    now: () => new Date(time.wallMs),
+    uptimeMs: () => time.monotonicMs,
+  };
   const host = { files: linuxFiles, paths, clock, peers: { call } } as never;
   const record = new DrainRecord(host);
   const copies = new DrainCopies(host, record);
@@ -55,6 +59,17 @@ test('a copy lasts while its node is unreachable, and ends when that node says s
   expect(await poll({ etcd1: null, etcd3: ofEtcd1 })).toBeUndefined();
   expect(await restart()).toBeUndefined();
 });
+
+test.each([60, -60])(
+  'a step of the clock by %i minutes and a restart of the agent leave a drain as it is',
+  async (minutes) => {
+    const { poll, restart, time } = setUp();
+    await poll({ etcd1: ofEtcd1 });
+    time.monotonicMs += 10 * minuteMs;
+    time.wallMs += minutes * minuteMs;
+    expect(await restart()).toMatchObject({ node: 'etcd1', remainingMs: 20 * minuteMs });
+  },
+);
 
 test("another agent's copy counts only for a node that is unreachable", async () => {
   expect(await setUp().poll({ etcd3: ofEtcd1 })).toBe('etcd1');

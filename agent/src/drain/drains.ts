@@ -1,4 +1,5 @@
 /** Executes this node's drain, and keeps the copies of other nodes' drains current. See docs/dev/drain.md. */
+
 import { EtcdError } from '@etcd-agent/etcd';
 import { FileError } from '@etcd-agent/platform';
 import { type DrainResult, drainText, Fault, type MemberSpec } from '@etcd-agent/protocol';
@@ -6,7 +7,7 @@ import type { HealAssessment } from '../heal/assessment.js';
 import { votersForLock } from '../heal/execute/membership-calls.js';
 import type { Healer } from '../heal/healer.js';
 import { observeTimeoutMs } from '../heal/observe/cluster/etcd-clients.js';
-import { checkPatroni } from '../heal/observe/patroni-watch.js';
+import { checkPatroni, findPatroniPrimaries } from '../heal/observe/patroni-watch.js';
 import { localMemberId } from '../heal/plan/conditions.js';
 import { describePatroniRisk } from '../heal/plan/maintenance-facts.js';
 import type { AgentHost, AgentSpecEntry } from '../host/agent-host.js';
@@ -58,12 +59,14 @@ export class Drains {
         risk,
         'upgrade Patroni, or run "patronictl pause --wait" until this host is back; --allow-downtime accepts the risk',
       );
-    return this.reconciler.mutex.run(() => {
+    const primaries = await findPatroniPrimaries(this.host, subject);
+    const result = await this.reconciler.mutex.run(() => {
       // A colleague's work may depend on the earlier drain, so a repetition never shortens it.
       const earlier = this.record.current();
       const remainingMs = earlier?.node === first.spec.node ? earlier.remainingMs : 0;
       return this.drain(first, { ...request, forMs: Math.max(request.forMs, remainingMs) }, signal);
     });
+    return result.kind === 'drained' ? { ...result, primaries } : result;
   }
 
   /** See `peer.claimDrain`. Returns the reason for a refusal. */

@@ -211,7 +211,11 @@ export interface AgentHost {
   /** Measures the key prefixes that hold the most data. */
   readonly largestPrefixes: (connection: EtcdConnection) => Promise<LargestPrefixes>;
   /** Reads the authentication setting, and finds the Patroni clusters. */
-  readonly readApplications: (connection: EtcdConnection, oldest: EtcdVersion) => Promise<ApplicationFacts>;
+  readonly readApplications: (
+    connection: EtcdConnection,
+    oldest: EtcdVersion,
+    searchMsMax?: number,
+  ) => Promise<ApplicationFacts>;
   /** Uses the given endpoint to cancel any etcd downgrade in progress. Returns true if a downgrade was canceled. */
   readonly cancelDowngrade: (connection: EtcdConnection) => Promise<boolean>;
 }

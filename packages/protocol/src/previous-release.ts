@@ -24,6 +24,8 @@ export const agentLevel = 15;
  * Delete this table and `omitAddedFields`, and make the fields required.
  */
 export const addedResultFields: Readonly<Record<string, readonly string[]>> = {
+  'agent.hello': ['isRetired'],
+  'peer.requestDrain': ['primaries'],
   'snapshot.describe': ['backend.lineage'],
 };
 

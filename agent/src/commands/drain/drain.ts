@@ -1,4 +1,5 @@
 /** `etcd-agent drain` waits until this host may go down. The running agent decides, and this command repeats the request. */
+import { hostname, networkInterfaces } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { escapeControlCharacters, formatDuration } from '@etcd-agent/protocol';
 import { type ConfigSources, loadConfig } from '../../host/config.js';
@@ -78,13 +79,28 @@ function success(attempt: Exclude<DrainAttempt, { kind: 'blocked' }>): Outcome {
   const { node } = attempt;
   if (attempt.kind === 'noMember')
     return { result: 'noMember', node, message: 'This host has no etcd member, so it may go down.' };
-  const { until, newLeader } = attempt;
+  const { until, newLeader, primaries = [] } = attempt;
+  const local = primaries.filter(({ hosts }) => hosts.some(isThisHost)).map(({ prefix }) => prefix);
   const message = [
     ...(newLeader === null ? [] : [`Moved the leadership to ${newLeader}.`]),
     `${node} is drained, and this host may go down.`,
+    ...(local.length === 0
+      ? []
+      : [
+          `The primary of Patroni cluster ${local.join(', ')} runs here. To avoid a failover, first run: patronictl switchover`,
+        ]),
     `The drain ends when etcd serves after a reboot, with "etcd-agent drain --end", or at ${until}.`,
   ].join('\n');
   return { result: 'drained', node, message, until, newLeader };
+}
+
+/** Host names are compared without their domains. */
+function isThisHost(host: string): boolean {
+  const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
+  return (
+    addresses.some(({ address }) => address === host) ||
+    host.split('.')[0] === hostname().toLowerCase().split('.')[0]
+  );
 }
 
 function refusal(attempt: Extract<DrainAttempt, { kind: 'blocked' }>, waitedMs: number): Outcome {

@@ -47,7 +47,7 @@ export async function requestDrain(
   const timer = setTimeout(onSlow, slowMs);
   const result = await attempt(config, local, request).finally(() => clearTimeout(timer));
   if (result.kind !== 'blocked') return { ...result, node };
-  const drain = await currentStoredDrain({ files: linuxFiles, paths: agentPaths(config) }, Date.now());
+  const drain = await currentStoredDrain({ files: linuxFiles, paths: agentPaths(config) });
   return { ...result, node, earlierUntil: drain?.node === node ? drain.until : undefined };
 }
 
@@ -63,7 +63,7 @@ export async function endDrain(
     const { reason, next } = unreachable(error);
     throw Object.assign(new Error(`cannot end the drain: ${reason}`), { next });
   });
-  const drain = await currentStoredDrain({ files: linuxFiles, paths: agentPaths(config) }, Date.now());
+  const drain = await currentStoredDrain({ files: linuxFiles, paths: agentPaths(config) });
   return { node: identity.node, ...ended, otherNode: drain?.node };
 }
 

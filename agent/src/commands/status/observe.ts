@@ -66,7 +66,7 @@ export async function observeStatus(
     files.exists(bootFilePaths(paths.diskVerified).unverified).catch(() => false),
     credentials && observeEtcdctl(host, credentials, spec?.etcd.version, environment),
   ]);
-  const drain = await currentStoredDrain(host, Date.now());
+  const drain = await currentStoredDrain(host);
   const unusableDisk = await findUnusableDisk(config);
   const addresses = localAddresses().map(({ address }) => address);
   const endpoint = probes?.find(({ isLocal }) => isLocal)?.endpoint;

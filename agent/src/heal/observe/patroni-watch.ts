@@ -1,5 +1,6 @@
 /** Finds the Patroni clusters that an interruption of a member endangers. */
 import {
+  type ApplicationFacts,
   compareVersions,
   type EtcdConnection,
   type EtcdVersion,
@@ -14,6 +15,7 @@ import type { ClusterObservation } from './cluster/observe-cluster.js';
 const refreshMs = 20_000;
 const resultMsMax = 60_000;
 const requestMsMax = 5_000;
+const hintMsMax = 1_000;
 /** Assumed for a member that does not respond, because a newer request could crash it. */
 const oldestSupported: EtcdVersion = { major: 3, minor: 3, patch: 0, text: '3.3.0' };
 
@@ -26,17 +28,11 @@ interface Subject {
 /** Never rejects. */
 export async function checkPatroni(
   host: Pick<AgentHost, 'readApplications'>,
-  { spec, observation: { endpoints }, credentials }: Subject,
+  subject: Subject,
 ): Promise<Exclude<PatroniRisk, { kind: 'checking' }>> {
-  const versions = endpoints.map(({ status }) => parseEtcdVersion(status?.version ?? '') ?? oldestSupported);
-  if (!renewalRequiresLogin(versions)) return { kind: 'checked', endangered: [] };
-  const endpoint = endpoints.find(({ node }) => node === spec.node)?.admin?.endpoint;
-  if (endpoint === undefined || credentials === undefined)
-    return { kind: 'unreadable', why: 'the agent is not connected to its member' };
-  const [oldest = oldestSupported] = versions.toSorted(compareVersions);
+  if (!renewalRequiresLogin(versionsOf(subject))) return { kind: 'checked', endangered: [] };
   try {
-    const connection = { endpoint, ...credentials, deadlineMs: requestMsMax };
-    const { isAuthEnabled, patroni } = await host.readApplications(connection, oldest);
+    const { isAuthEnabled, patroni } = await searchPatroni(host, subject);
     const endangered = patroni.clusters.filter(
       ({ isPaused, members }) => isAuthEnabled && !isPaused && members.some(predatesPatroniFixes),
     );
@@ -44,6 +40,43 @@ export async function checkPatroni(
   } catch (error) {
     return { kind: 'unreadable', why: (error as Error).message };
   }
+}
+
+/** Only for a hint, so a failed search finds nothing. */
+export async function findPatroniPrimaries(
+  host: Pick<AgentHost, 'readApplications'>,
+  subject: Subject,
+): Promise<{ prefix: string; hosts: string[] }[]> {
+  const clusters = await searchPatroni(host, subject, hintMsMax).then(
+    ({ patroni }) => patroni.clusters,
+    () => [],
+  );
+  return clusters.flatMap(({ prefix, members, primary }) =>
+    members.filter(({ name }) => name === primary).map(({ hosts }) => ({ prefix, hosts: [...hosts] })),
+  );
+}
+
+async function searchPatroni(
+  host: Pick<AgentHost, 'readApplications'>,
+  subject: Subject,
+  searchMsMax?: number,
+): Promise<ApplicationFacts> {
+  const { spec, observation, credentials } = subject;
+  const endpoint = observation.endpoints.find(({ node }) => node === spec.node)?.admin?.endpoint;
+  if (endpoint === undefined || credentials === undefined)
+    throw new Error('the agent is not connected to its member');
+  const [oldest = oldestSupported] = versionsOf(subject).toSorted(compareVersions);
+  return host.readApplications(
+    { endpoint, ...credentials, deadlineMs: searchMsMax ?? requestMsMax },
+    oldest,
+    searchMsMax,
+  );
+}
+
+function versionsOf({ observation }: Subject): EtcdVersion[] {
+  return observation.endpoints.map(
+    ({ status }) => parseEtcdVersion(status?.version ?? '') ?? oldestSupported,
+  );
 }
 
 /** Runs `checkPatroni` in the background, so that it never delays an observation. */

@@ -1,8 +1,8 @@
 /**
  * The drain that this agent knows of: its own node's, or a copy of another's. The expiry follows the monotonic clock. The
- * file has times of this host's wall clock, which matter only across a restart of the agent.
+ * file has times of this host's wall clock, which matter only across a reboot.
  */
-import type { Clock, Files } from '@etcd-agent/platform';
+import { type Clock, FileError, type Files, ignoreErrors, systemClock } from '@etcd-agent/platform';
 import type { Drain } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import type { AgentPaths } from '../config.js';
@@ -41,11 +41,25 @@ const returnMsMax = 30_000;
 /** For a command that runs alongside the agent. Returns undefined if the drain has expired. */
 export async function currentStoredDrain(
   host: Omit<DrainHost, 'clock'>,
-  wallMs: number,
 ): Promise<{ readonly node: string; readonly until: string } | undefined> {
   const stored = await drainFile(host).read();
-  if (stored === undefined || Date.parse(stored.until) <= wallMs) return undefined;
+  if (
+    stored === undefined ||
+    Date.parse(stored.until) <= (await unsteppedTime(stored.savedAt, { ...host, clock: systemClock }))
+  )
+    return undefined;
   return { node: stored.node, until: stored.until.replace(/\.\d+/, '') };
+}
+
+/** Returns the current time as the wall clock would show it if it had not been set since `savedAt`. */
+async function unsteppedTime(savedAt: string, { files, paths, clock }: DrainHost): Promise<number> {
+  const [markedAt, uptime] =
+    (await files.readText(paths.drainBoot).catch(ignoreErrors(FileError)))?.split(' ') ?? [];
+  const elapsedMs = markedAt === savedAt ? Number(clock.uptimeMs?.()) - Number(uptime) : Number.NaN;
+  // A clock that is behind after a boot must not prolong the drain.
+  return elapsedMs >= 0
+    ? Date.parse(savedAt) + elapsedMs
+    : Math.max(clock.now().getTime(), Date.parse(savedAt));
 }
 
 function drainFile({ files, paths }: Omit<DrainHost, 'clock'>): StateFile<z.infer<typeof storedDrainSchema>> {
@@ -67,11 +81,10 @@ export class DrainRecord {
   constructor(private readonly host: DrainHost) {}
 
   async load(): Promise<void> {
-    const { files, paths, clock } = this.host;
+    const { files, paths } = this.host;
     const stored = await drainFile(this.host).read();
     if (stored === undefined) return;
-    // A clock that is behind after a boot must not prolong the drain.
-    const wallMs = Math.max(clock.now().getTime(), Date.parse(stored.savedAt));
+    const wallMs = await unsteppedTime(stored.savedAt, this.host);
     const toMonotonic = (time: string): number => this.nowMs + Date.parse(time) - wallMs;
     this.set({
       node: stored.node,
@@ -122,15 +135,16 @@ export class DrainRecord {
       const { latest } = this;
       const toWall = (atMs: number): string =>
         new Date(clock.now().getTime() + atMs - this.nowMs).toISOString();
+      const savedAt = clock.now().toISOString();
       if (latest?.hasRebooted === false) {
         await files.makeDirectory(paths.runDir, { mode: 0o755 });
-        await files.writeAtomic(paths.drainBoot, '', { mode: 0o644 });
+        await files.writeAtomic(paths.drainBoot, `${savedAt} ${clock.uptimeMs?.()}`, { mode: 0o644 });
       }
       await drainFile(this.host).save(
         latest && {
           node: latest.node,
           since: toWall(latest.sinceMs),
-          savedAt: toWall(this.nowMs),
+          savedAt,
           until: toWall(latest.untilMs),
         },
       );

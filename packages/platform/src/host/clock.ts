@@ -2,6 +2,7 @@
  * An injectable clock. Loops and timeouts use it so that the simulator can run hours of activity in milliseconds. Date
  * formatting and parsing are handled elsewhere.
  */
+import { uptime } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 
 /** Node's maximum timer duration (2^31 - 1 ms, about 24.8 days). Longer sleeps are clamped to it. */
@@ -12,6 +13,8 @@ export interface Clock {
   now(): Date;
   /** Returns monotonic time in milliseconds, measured from an arbitrary origin. Use this for durations and deadlines. */
   monotonicMs(): number;
+  /** The time since the host's boot, which other processes share. A simulated clock has none. */
+  uptimeMs?(): number;
   /** Resolves after `ms` milliseconds. Rejects with the abort reason if `signal` is aborted before or during the sleep. */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
 }
@@ -19,6 +22,7 @@ export interface Clock {
 export const systemClock: Clock = {
   now: () => new Date(),
   monotonicMs: () => performance.now(),
+  uptimeMs: () => uptime() * 1_000,
   async sleep(ms, signal) {
     const clippedMs = Math.min(Math.max(ms, 0), timerMsMax);
     try {

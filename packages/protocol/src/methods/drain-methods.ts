@@ -11,7 +11,13 @@ const drainSchema = z.strictObject({ node: nameSchema, remainingMs: drainMsSchem
 export type Drain = z.infer<typeof drainSchema>;
 
 const drainResultSchema = z.discriminatedUnion('kind', [
-  z.strictObject({ kind: z.literal('drained'), until: z.iso.datetime(), newLeader: z.string().nullable() }),
+  z.strictObject({
+    kind: z.literal('drained'),
+    until: z.iso.datetime(),
+    newLeader: z.string().nullable(),
+    /** The primaries of the running Patroni clusters, as far as a short search finds them. */
+    primaries: z.array(z.strictObject({ prefix: z.string(), hosts: z.array(z.string()) })).optional(),
+  }),
   z.strictObject({ kind: z.literal('noMember') }),
   z.strictObject({
     kind: z.literal('blocked'),

@@ -50,6 +50,8 @@ export const nodeMethods = defineMethods({
       now: instantSchema,
       /** The highest spec generation that the agent has received, or 0 if no spec has been applied. */
       generation: z.int().min(0),
+      /** Whether the node was removed from the topology. */
+      isRetired: z.boolean().optional(),
     }),
   },
   /** For 0.6.0: returns `agentLevel`. Delete this method. */
