@@ -43,13 +43,15 @@ export async function buildPackages({
   await step('gathering what is in the packages', async () => {
     for (const architecture of architectures) {
       const own = { ...release, architecture };
-      for (const product of wanted) {
+      for (const product of new Set(wanted.flatMap((each) => [each.carries ?? each, each]))) {
         const parts = await partsOf(product, architecture, standIn);
         for (const kind of kinds) {
           const { make, nameOf } = formats[kind];
-          const entries = contentsOf(product, kind, own, parts);
+          const carried =
+            product.carries && planned.find(({ name }) => name === nameOf(product.carries, own));
+          const entries = contentsOf(product, kind, own, parts, carried && join(out, carried.name));
           const key = kind === 'rpm' ? signingKey : undefined;
-          const inputs = fingerprint({ product, kind, key }, entries, own, level);
+          const inputs = fingerprint({ product, kind, key, carried }, entries, own, level);
           planned.push({ product, release: own, key, make, entries, name: nameOf(product, own), inputs });
         }
       }
@@ -67,9 +69,14 @@ export async function buildPackages({
     const kept = Object.entries(made).filter(([name]) => !stale.some((each) => each.name === name));
     writeFileSync(join(out, stampName), JSON.stringify(Object.fromEntries(kept)));
     try {
-      await step(`packing ${stale.map(({ name }) => name).join(', ')}`, () =>
-        Promise.all(stale.map((each) => pack(each, { level, work, out }))),
-      );
+      await step(`packing ${stale.map(({ name }) => name).join(', ')}`, async () => {
+        // A carried package must be complete and signed first.
+        const { carriers = [], others = [] } = Object.groupBy(stale, ({ product }) =>
+          product.carries ? 'carriers' : 'others',
+        );
+        for (const group of [others, carriers])
+          await Promise.all(group.map((each) => pack(each, { level, work, out })));
+      });
     } finally {
       rmSync(work, { recursive: true, force: true });
     }
@@ -102,9 +109,11 @@ function readStamps(out) {
 }
 
 /** Of everything that decides the bytes of a package, its packing included. */
-function fingerprint({ product, kind, key }, entries, release, level) {
+function fingerprint({ product, kind, key, carried }, entries, release, level) {
   const hash = createHash('sha256');
-  hash.update(JSON.stringify([product, kind, key, release, level, scriptsOf(product, kind)]));
+  hash.update(
+    JSON.stringify([product, kind, key, carried?.inputs, release, level, scriptsOf(product, kind)]),
+  );
   for (const { path, mode, kind: use, contents } of entries) {
     hash.update(`${path} ${mode} ${use}\n`).update(contents ?? '');
   }

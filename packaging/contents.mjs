@@ -1,7 +1,7 @@
 // What is in a package, whatever its format: paths, modes and bytes, made from the build, the runtime and the files beside
 // this one. Nothing here looks at a clock or at a directory's order.
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { bundleProgram } from '../scripts/setup/esbuild.mjs';
 import { root } from '../scripts/setup/paths.mjs';
@@ -61,10 +61,12 @@ async function withCompiledCode(files, node) {
  * @param {'deb' | 'rpm'} format
  * @param {Release} release
  * @param {Parts} parts
+ * @param {string} [carried] the file of the package that this one carries
  * @returns {Entry[]} sorted by path
  */
-export function contentsOf(product, format, release, { bundle, node, commands }) {
+export function contentsOf(product, format, release, { bundle, node, commands }, carried) {
   const folder = folderOf(product);
+  const carriedPath = carried && `${folder}/${basename(carried)}`;
   const { files, libraries } = bundle;
   const copyright = copyrightFile({
     folder,
@@ -74,14 +76,15 @@ export function contentsOf(product, format, release, { bundle, node, commands })
   });
   const manifest = { name: product.name, version: release.version, type: 'module', private: true };
   const entries = [
-    { path: `/usr/bin/${product.command}`, mode: 0o755, contents: launcher(product, files) },
+    { path: `/usr/bin/${product.command}`, mode: 0o755, contents: launcher(product, files, carriedPath) },
+    ...(carried ? [{ path: carriedPath, mode: 0o644, from: carried }] : []),
     { path: `${folder}/bin/node`, mode: 0o755, from: node.node },
     ...(node.libatomic ? [{ path: `${folder}/lib/libatomic.so.1`, mode: 0o644, from: node.libatomic }] : []),
     { path: `${folder}/package.json`, mode: 0o644, contents: `${JSON.stringify(manifest, null, 2)}\n` },
     ...files.map(({ path, contents }) => ({ path: `${folder}/${path}`, mode: 0o644, contents })),
-    ...product.files.map(({ from, link, path, configuration }) => ({
+    ...product.files.map(({ from, link, path, configuration, mode = 0o644 }) => ({
       path,
-      mode: link === undefined ? 0o644 : 0o777,
+      mode: link === undefined ? mode : 0o777,
       ...(link === undefined ? { contents: readFileSync(join(root, from)) } : { link }),
       ...(configuration ? { kind: 'configuration' } : {}),
     })),
@@ -95,7 +98,7 @@ export function contentsOf(product, format, release, { bundle, node, commands })
 }
 
 /** The host's own Node is not asked for, and what somebody has set for it is not meant for this one. */
-function launcher(product, files) {
+function launcher(product, files, carried) {
   const folder = folderOf(product);
   const run = (bundle, flags) =>
     `exec ${[`${folder}/bin/node`, ...flags].join(' ')} ${folder}/${bundle} "$@"`;
@@ -107,7 +110,11 @@ function launcher(product, files) {
         has('bundle/help.cjs') ? forHelp(run('bundle/help.cjs', [])) : '',
         run('bundle/main.cjs', product.nodeFlags),
       ];
-  const exported = (product.environment ?? []).map((each) => `export ${each}\n`);
+  const variables = [
+    ...(product.environment ?? []),
+    ...(carried ? [`COORDINATOR_AGENT_PACKAGE=${carried}`] : []),
+  ];
+  const exported = variables.map((each) => `export ${each}\n`);
   return `#!/bin/sh
 unset NODE_OPTIONS NODE_PATH
 ${exported.join('')}${lines.join('')}

@@ -37,6 +37,11 @@ const agent = {
     { from: 'packaging/etcd-agent/sysusers.conf', path: '/usr/lib/sysusers.d/etcd-agent.conf' },
     { from: 'packaging/etcd-agent/tmpfiles.conf', path: '/usr/lib/tmpfiles.d/etcd-agent.conf' },
     { from: 'packaging/etcd-agent/agent.yaml', path: '/etc/etcd-agent/agent.yaml', configuration: true },
+    {
+      from: 'packaging/etcd-agent/needrestart.conf',
+      path: '/etc/needrestart/conf.d/etcd-agent.conf',
+      configuration: true,
+    },
     { from: 'packaging/etcd-agent/profile.sh', path: '/etc/profile.d/etcd-agent.sh', configuration: true },
   ],
   // An agent is mostly idle, so the optimizing compiler, a growing heap and V8's helper threads cost more than they save.
@@ -77,13 +82,15 @@ const coordinator = {
     'The coordinator command creates an etcd cluster from hosts that run',
     'etcd-agent. It manages the certificate authorities, checks the hosts, starts',
     'the members, and reports cluster health and agent activity.',
-    'The package includes a Node.js runtime.',
+    'The package includes a Node.js runtime and the etcd-agent package.',
   ],
   manual: {
     section: 1,
     files: [
       ['/var/lib/etcd-coordinator', 'state directory for root: CA keys, topology and audit log'],
-      ['~/.local/state/etcd-coordinator', 'state directory for other users'],
+      ['/var/lib/etcd-coordinator-clusters', 'state directories of further clusters'],
+      ['/var/lib/etcd-coordinator-recovery', 'new recovery files, until you move them off the host'],
+      ['~/.local/state/etcd-coordinator*', 'the same directories for other users'],
     ],
     seeAlso: ['etcd-agent(8)', 'etcdctl(1)'],
     exitCodes: [
@@ -105,6 +112,7 @@ const coordinator = {
   files: [
     { from: `${timer}.service`, path: '/usr/lib/systemd/system/etcd-coordinator-certs.service' },
     { from: `${timer}.timer`, path: '/usr/lib/systemd/system/etcd-coordinator-certs.timer' },
+    { from: `${timer}.sh`, path: '/usr/lib/etcd-coordinator/renew-certificates', mode: 0o755 },
     // Enabled with the package, whatever the presets of the distribution say; `systemctl mask` ends it.
     {
       link: '../etcd-coordinator-certs.timer',
@@ -119,6 +127,8 @@ const coordinator = {
   // None: with flags for V8, Node compiles its own modules anew, and would refuse the compiled code of the program.
   nodeFlags: [],
   isCompiled: true,
+  // Its package of the same format and architecture, which `apply` installs on the nodes.
+  carries: agent,
   scripts: { deb: ['postinst', 'prerm'], rpm: ['post', 'preun', 'postun'] },
   needsSystemd: false,
 };

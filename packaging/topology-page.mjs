@@ -9,9 +9,9 @@ export function topologyPage(schema, later) {
   return `${[
     '# The topology: cluster.yaml',
     'This page lists every key in the topology file, which describes one cluster.',
-    '    coordinator template 10.0.0.1 10.0.0.2 10.0.0.3 --name prod > cluster.yaml   # without addresses: an annotated example\n    coordinator apply -f cluster.yaml --converge',
+    '    coordinator template 10.0.0.1 10.0.0.2 10.0.0.3 --name prod > cluster.yaml   # without addresses: an annotated example\n    coordinator apply -f cluster.yaml',
     'Unknown keys are rejected. To validate the file in an editor, use the JSON schema from `coordinator template --schema`.',
-    'The last column shows whether `apply --converge` can change a value in a running cluster, and whether that takes a rolling *restart* or an *upgrade*. Until the bootstrap has finished, `coordinator apply -f cluster.yaml` accepts changes to any key except `name` and most of `pki`.',
+    'The last column shows whether `apply` can change a value in a running cluster, and whether that takes a rolling *restart* or an *upgrade*. Until the bootstrap has finished, `coordinator apply -f cluster.yaml --no-converge` accepts changes to any key except `name` and most of `pki`.',
     [
       '| Key | Default | Values | Description | Changeable |',
       '|---|---|---|---|---|',

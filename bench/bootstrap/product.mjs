@@ -89,7 +89,7 @@ export function applyOptions(cluster, options, flags) {
     file,
     readFileSync(topology, 'utf8').replace('etcd: {', `etcd: { options: ${JSON.stringify(options)},`),
   );
-  return coordinator(cluster, ['apply', '-f', file, ...flags]);
+  return coordinator(cluster, ['apply', '-f', file, '--no-converge', ...flags]);
 }
 
 /** `coordinator status`: every agent asks its etcd. */

@@ -4,12 +4,12 @@
   gather_facts: false
   vars:
     etcd_topology: "{{ playbook_dir }}/cluster.yaml"
-    etcd_options: [] # for example: [--package, /srv/etcd-agent.deb]
+    etcd_options: [] # for example: [--user, ops]
   tasks:
     - name: Converge to the topology
       ansible.builtin.command:
         argv: >-
-          {{ ['coordinator', 'apply', '-f', etcd_topology, '--converge', '-o', 'json']
+          {{ ['coordinator', 'apply', '-f', etcd_topology, '-o', 'json']
              + ['--dry-run' if ansible_check_mode else '--yes'] + etcd_options }}
       check_mode: false
       register: converge

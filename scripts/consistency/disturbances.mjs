@@ -93,7 +93,7 @@ async function* replaceMember({ coordinator }, node) {
 async function applyChanged({ home, coordinator }, change) {
   const file = join(home, 'cluster.yaml');
   writeFileSync(file, change(await coordinator('topology')));
-  await coordinator('apply', '-f', file, '--yes');
+  await coordinator('apply', '-f', file, '--no-converge', '--yes');
 }
 
 async function freePort() {

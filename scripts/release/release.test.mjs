@@ -193,7 +193,7 @@ test('the file patterns of the READMEs and the current changelog section match a
     .replaceAll('$(dpkg --print-architecture)', 'arm64')
     .replaceAll('$(arch)', 'aarch64')
     .match(/etcd-[\w.-]*\*[\w.]*\.(deb|rpm)/g);
-  expect(patterns.length).toBeGreaterThan(4);
+  expect(patterns.length).toBeGreaterThan(3);
   for (const pattern of patterns) {
     const expression = new RegExp(`^${pattern.replaceAll('.', '\\.').replace('*', '.*')}$`);
     // apt and dnf refuse a package of another architecture, but --package chooses one for each host.

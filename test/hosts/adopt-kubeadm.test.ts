@@ -36,7 +36,7 @@ function adoptKubeadm(lab: Lab): void {
     adoption.edit('cluster.yaml', (topology) =>
       topology.setIn(['etcd', 'install'], { from: 'file', file, sha256 }),
     );
-    await adoption.expect(0, 'apply', '-f', topologyFile);
+    await adoption.expect(0, 'apply', '-f', topologyFile, '--no-converge');
   });
 
   scenario.adoptsAndRevertsOneNode(adoption, second);

@@ -30,7 +30,7 @@ function adoptWithoutCaKey(lab: Lab): void {
       previous = topology.getIn(path, true);
       topology.setIn(path, value);
     });
-    await adoption.expect(6, 'apply', '-f', adoptedTopologyFile, '--yes');
+    await adoption.expect(6, 'apply', '-f', adoptedTopologyFile, '--no-converge', '--yes');
     adoption.edit(adoptedTopologyFile, (topology) =>
       previous === undefined ? topology.deleteIn(path) : topology.setIn(path, previous),
     );
@@ -69,7 +69,7 @@ function adoptWithoutCaKey(lab: Lab): void {
     const tls = await adoption.issue('application');
     adoption.writer.reconfigure({ ...previous, tls });
     adoption.edit(adoptedTopologyFile, (topology) => topology.deleteIn(['pki', 'adopted']));
-    const apply = ['apply', '-f', adoptedTopologyFile, '--yes'];
+    const apply = ['apply', '-f', adoptedTopologyFile, '--no-converge', '--yes'];
     await second.must('systemctl', 'stop', 'etcd-agent');
     await adoption.expect(5, ...apply);
     await second.must('systemctl', 'start', 'etcd-agent');

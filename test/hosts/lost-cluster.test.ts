@@ -78,7 +78,7 @@ function defineTests(lab: Lab): void {
       '--recovery-file',
       recoveryFile,
     ];
-    await must('apply', '--converge', ...options, '--yes');
+    await must('apply', ...options, '--yes');
     await pollUntil('a first upload', waitMsMax, async () => {
       const { code, stderr } = await lab.coordinator(['snapshot', 'upload']);
       return code === 0 ? { value: true } : { notYet: stderr };

@@ -38,10 +38,10 @@ function defineTests(lab: Lab): void {
       etcd0,
       mirror.adapt(`dpkg -i etcd-coordinator_*.deb
 coordinator template 10.0.0.1 10.0.0.2 10.0.0.3 --for patroni > cluster.yaml
-coordinator apply -f cluster.yaml --converge --package etcd-agent_*.deb --recovery-file recovery.txt`),
+coordinator apply -f cluster.yaml`),
     );
-    recoveryFile = readFileSync(etcd0.path('/root/recovery.txt'));
-    await etcd0.must('rm', '/root/recovery.txt');
+    recoveryFile = readFileSync(etcd0.path('/var/lib/etcd-coordinator-recovery/etcd-cluster.recovery'));
+    await etcd0.must('rm', '-r', '/var/lib/etcd-coordinator-recovery');
   });
   afterAll(async () => {
     await application?.close();
@@ -153,7 +153,7 @@ coordinator apply -f cluster.yaml --converge --package etcd-agent_*.deb --recove
     await replayShellBlock(
       etcd0,
       `sed -i '${node}; ${install}' cluster.adopted.yaml
-coordinator apply -f cluster.adopted.yaml --converge --package etcd-agent_*.deb`,
+coordinator apply -f cluster.adopted.yaml`,
     );
     expect(await replayShellBlock(etcd0, 'coordinator status')).toContain('3 of 3 voters healthy');
     for (const host of [etcd0, etcd1]) {

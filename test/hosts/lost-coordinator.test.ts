@@ -62,7 +62,7 @@ function reissueAndAdopt(lab: Lab): void {
       '/root/first.yaml',
       JSON.stringify({ name: 'production', nodes, etcd, pki, healing: { slowThreshold } }),
     );
-    await typed('coordinator apply -f first.yaml --converge --package etcd-agent_*.deb --yes');
+    await typed('coordinator apply -f first.yaml --yes');
     await typed(
       'coordinator auth enable --yes',
       operator,

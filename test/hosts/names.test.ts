@@ -61,7 +61,7 @@ function defineTests(lab: Lab): void {
     return stdout + stderr;
   }
 
-  const apply = () => lab.coordinator(['apply', '-f', file, '--yes']);
+  const apply = () => lab.coordinator(['apply', '-f', file, '--no-converge', '--yes']);
   const confs = () => lab.hosts.map((host) => readFileSync(host.path('/etc/etcd/etcd.conf'), 'utf8'));
   const etcdPid = (host: LabHost) => host.must('systemctl', 'show', '--value', '-p', 'MainPID', 'etcd');
 

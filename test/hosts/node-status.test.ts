@@ -101,10 +101,10 @@ function defineTests(lab: Lab): void {
     await pollUntilMatches(/^resolved: /, lastAlert);
   });
 
-  test('apply --converge also sends a lost member spec again', async () => {
+  test('apply also sends a lost member spec again', async () => {
     await rebootAfter(etcd1, `: >${stateDir}/member-spec.json`);
     await waitForAgentPort(etcd1);
-    const applied = await lab.coordinator(['apply', '-f', topologyFile, '--converge', '--yes']);
+    const applied = await lab.coordinator(['apply', '-f', topologyFile, '--yes']);
     expect(applied.code, applied.stderr).toBe(0);
     await expectSameMembers();
   });

@@ -34,8 +34,8 @@ function defineTests(lab: Lab): void {
   };
   /** Runs the `install` command that `output` suggests. */
   const upgradeAsAdvised = async (output: string) => {
-    const [command] = /coordinator install [\w ]+ --package FILES/.exec(output)!;
-    await shell(command.replace('FILES', basename((await agentPackage()).deb)));
+    const [command] = /coordinator install [\w ]+/.exec(output)!;
+    await shell(command);
   };
 
   let application: ClientApplication;
@@ -68,7 +68,7 @@ function defineTests(lab: Lab): void {
     const { stdout } = await first.run('coordinator', 'status');
     expect(stdout).toContain('3 of 3 voters healthy');
     expect(stdout).toContain('0.1.0');
-    expect(stdout).toContain('coordinator install etcd0 etcd1 etcd2 --package FILES');
+    expect(stdout).toContain('coordinator install etcd0 etcd1 etcd2 ');
   });
 
   test('after the upgrade of one host, a change is refused with the command that upgrades the others', async () => {

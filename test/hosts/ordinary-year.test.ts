@@ -63,7 +63,7 @@ function defineTests(lab: Lab): void {
     const nodes = hosts.map(({ name, address }) => ({ name, address }));
     writeFileSync(file, topology.replace(/^nodes:\n( .*\n)+/m, `nodes: ${JSON.stringify(nodes)}\n`));
     const install = ['--package', (await agentPackage()).deb, '--ssh-config', sshConfig];
-    const args = ['apply', '-f', file, '--converge', '--yes', ...install, ...options];
+    const args = ['apply', '-f', file, '--yes', ...install, ...options];
     const { code, stdout, stderr } = await lab.coordinator(args);
     expect(code, stderr + stdout).toBe(0);
   }

@@ -89,15 +89,14 @@ function defineTests(lab: Lab): void {
 
   test('a new client port for every member is refused', async () => {
     await run("sed 's/^etcd:$/&\\n  clientPort: 2479/' cluster.yaml > port.yaml");
-    const refusal = await run('coordinator apply -f port.yaml --converge --yes', 6);
+    const refusal = await run('coordinator apply -f port.yaml --yes', 6);
     expect(refusal).toMatch(/nothing was changed[\s\S]*\/service\/db1\/[\s\S]*--disconnect-clients/);
   });
 
   test('a file with only new hosts adds them, keeps the old members, and exits with 3', async () => {
     for (const [at, { name, address }] of newHosts.entries())
       await run(`sed -i '/name: etcd${at},/c\\  - { name: ${name}, address: ${address} }' cluster.yaml`);
-    const command =
-      'coordinator apply -f cluster.yaml --converge --package etcd-agent_*.deb --remove etcd0 etcd1 etcd2';
+    const command = 'coordinator apply -f cluster.yaml --remove etcd0 etcd1 etcd2';
     const output = await run(command, 3);
     printedSteps = /^ *next: +([\s\S]*?)\n *or: /m
       .exec(output)![1]!

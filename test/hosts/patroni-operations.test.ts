@@ -43,7 +43,7 @@ function defineTests(lab: Lab): void {
   const db1 = new PatroniHosts('db1', etcd1, etcd3, operator);
   const db2 = new PatroniHosts('db2', etcd2, etcd4, operator);
   const databases = [db1, db2];
-  const converge = 'apply -f cluster.yaml --converge --yes';
+  const converge = 'apply -f cluster.yaml --yes';
   let mirror: LabMirror;
 
   async function shell(line: string, exitCode = 0): Promise<string> {
@@ -165,7 +165,7 @@ function defineTests(lab: Lab): void {
 
   test('adding, replacing and removing a member do not disturb PostgreSQL', async () => {
     await editTopology(`s/^nodes:$/&\\n  - { name: spare, address: ${etcd3.address} }/`);
-    await coordinator(`${converge} --package etcd-agent_*.deb`);
+    await coordinator(converge);
     await expectUndisturbed();
     await coordinator('member replace etcd1 --yes');
     await expectUndisturbed();

@@ -35,7 +35,7 @@ function defineTests(lab: Lab): void {
       { timeoutMs: commandMsMax },
       'sh',
       '-c',
-      `cd /root; coordinator apply -f cluster.yaml --converge --yes -o json ${options}`,
+      `cd /root; coordinator apply -f cluster.yaml --yes -o json ${options}`,
     );
   /** Runs the command that must succeed, and returns `changed` followed by the names of the stages. */
   const converged = async (options: string) => {
@@ -44,7 +44,6 @@ function defineTests(lab: Lab): void {
     const { changed, stages } = JSON.parse(stdout) as { changed: boolean; stages: { name: string }[] };
     return [changed, ...stages.map(({ name }) => name)];
   };
-  const withPackage = '--package etcd-agent_*.deb';
 
   const [template, apply] = (blocks[2] ?? '').split('\n');
   const edit = (script: string) => first.must('sed', '-i', script, '/root/cluster.yaml');
@@ -84,18 +83,9 @@ function defineTests(lab: Lab): void {
     expect(mirror.requests).toEqual([]);
   });
 
-  test('apply --converge without --package refuses hosts that have no agent, before any CA is created', {
-    tags: 'extended',
-  }, async () => {
-    const { code, stderr } = await converge('');
-    expect(code, stderr).toBe(6);
-    expect(stderr).toContain('--package');
-    expect((await first.run('test', '-e', '/var/lib/etcd-coordinator/ca')).code).toBe(1);
-  });
-
   test('an unknown etcd version changes neither the state directory nor a host', async () => {
     await edit('s/version: 3.6.18/version: 3.6.81/');
-    const { code, stderr } = await converge(withPackage);
+    const { code, stderr } = await converge('');
     await edit('s/version: 3.6.81/version: 3.6.18/');
     expect(code, stderr).toBe(1);
     expect(stderr).toContain('from: file');
@@ -105,7 +95,7 @@ function defineTests(lab: Lab): void {
       );
   });
 
-  test('apply --converge downloads etcd once and creates a healthy cluster', async () => {
+  test('apply downloads etcd once and creates a healthy cluster', async () => {
     installGuide.step(apply!).expectOutput(await replayShellBlock(first, apply!));
     expect(await members()).toEqual(hostNames.map((name) => `${name} healthy 3.6.18`));
     expect(mirror.requests.slice(1)).toEqual([
@@ -118,7 +108,7 @@ function defineTests(lab: Lab): void {
 
   test('status reports the new cluster as the installation guide shows', { tags: 'extended' }, async () => {
     // The guide moves this file off the host.
-    await first.must('rm', '/root/recovery.txt');
+    await first.must('rm', '/var/lib/etcd-coordinator-recovery/prod.recovery');
     const status = installGuide.step('coordinator status');
     const raftIndexAndTerm = /\d+ +\d+$/;
     status.expectOutput(await replayShellBlock(first, status.text), [/\bvoter\b/, raftIndexAndTerm]);
@@ -155,21 +145,21 @@ function defineTests(lab: Lab): void {
     expect(mirror.requests).toHaveLength(5);
   });
 
-  test('a second apply --converge changes nothing, and one with a mistyped state directory is refused', {
+  test('a second apply changes nothing, and one with a mistyped state directory is refused', {
     tags: 'extended',
   }, async () => {
-    expect(await converged(withPackage)).toEqual([false]);
-    const { code, stderr } = await converge(`${withPackage} --state /root/mistyped`);
+    expect(await converged('')).toEqual([false]);
+    const { code, stderr } = await converge('--state /root/mistyped');
     expect(code, stderr).toBe(6);
     expect((await first.run('test', '-e', '/root/mistyped')).code).toBe(1);
   });
 
-  test('after the topology is edited, one apply --converge adds a node and changes an etcd setting', async () => {
+  test('after the topology is edited, one apply adds a node and changes an etcd setting', async () => {
     const node = `s/^nodes:$/nodes:\\n  - { name: ${spare.name}, address: ${spare.address} }/`;
     await edit(`${node}; s/^etcd:$/etcd:\\n  snapshotCount: 5000/`);
     // An import also leaves the state without the archive.
     await first.sh('rm -rf /var/lib/etcd-coordinator/etcd');
-    expect(await converged(withPackage)).toEqual([true, 'apply', 'add-nodes', 'install', 'bootstrap']);
+    expect(await converged('')).toEqual([true, 'apply', 'add-nodes', 'install', 'bootstrap']);
     for (const host of lab.hosts)
       expect(await host.must('cat', '/etc/etcd/etcd.conf')).toMatch(/^ETCD_SNAPSHOT_COUNT="?5000/m);
     expect(await first.must('coordinator', 'health')).toContain(`https://${spare.address}:2379 is healthy`);

@@ -27,7 +27,7 @@ import { mainPid, waitForNewPid } from './lab/services.js';
 
 const changelog = readFileSync(join(checkoutDir, 'CHANGELOG.md'), 'utf8');
 const changelogPage = new ManualPage('CHANGELOG.md');
-const upgradeStep = changelogPage.step('--converge --package', { section: '070' });
+const upgradeStep = changelogPage.step('coordinator apply -f', { section: '070' });
 const rollbackStep = changelogPage.step('--allow-downgrades', { section: '070' });
 const refresh = 'coordinator state refresh';
 const issueCertificate = (name: string) => `coordinator certs client ${name} --out ${name}`;
@@ -160,11 +160,12 @@ function defineTests(lab: Lab): void {
     await shell(install!);
     const nodes = lab.hosts.map(({ name }) => name);
     expect((await status()).problems).toContainEqual(expect.objectContaining({ id: 'buildsDiffer', nodes }));
-    // The changelog says to pass both packages for mixed hosts.
-    expect(await replayShellBlock(first, `${apply} ${basename(rpm)}`, 6)).toContain(refresh);
+    // The changelog says to pass the package for nodes of another kind.
+    expect(await replayShellBlock(first, `${apply} --package ${basename(rpm)}`, 6)).toContain(refresh);
     await shell(refresh);
     expect(await certificates(first)).toContain('before-upgrade');
-    await shell([`${apply} ${basename(rpm)}`, ...rest].join('\n'));
+    expect(await replayShellBlock(first, apply!, 3)).toContain('etcd-agent is not updated on etcd2');
+    await shell([`${apply} --package ${basename(rpm)}`, ...rest].join('\n'));
     await shell('coordinator monitoring export monitoring');
 
     expect(await status()).toMatchObject({
@@ -173,7 +174,7 @@ function defineTests(lab: Lab): void {
     });
     expect(await etcdPids()).toEqual(before.pids);
     expect(readdirSync(first.path('/root/monitoring')).filter((name) => name.endsWith('.new'))).toEqual([]);
-    expect(await shell(`${apply} ${basename(rpm)} -o json`)).toContain('"nothingToDo"');
+    expect(await shell(`${apply} --package ${basename(rpm)} -o json`)).toContain('"nothingToDo"');
   }, 900_000);
 
   test('the writes, snapshots and quarantine are kept, and the archive continues', async () => {
@@ -309,7 +310,7 @@ function defineTests(lab: Lab): void {
     const [install, apply] = upgradeStep.text.split('\n');
     const pids = await etcdPids();
     await shell(install!);
-    await shell(`${apply} ${basename(rpm)}`);
+    await shell(`${apply} --package ${basename(rpm)}`);
     await waitForSuccess('coordinator status');
     expect((await status()).agents).toMatchObject(lab.hosts.map(({ name }) => ({ name, version })));
     expect(await etcdPids()).toEqual(pids);

@@ -157,7 +157,7 @@ function defineTests(lab: Lab): void {
 
   test("an operator's point-in-time restore is unprivileged, and has normal priority", async () => {
     writeFileSync(topology, readFileSync(topology, 'utf8').replace('"10s"', '"6h"'));
-    await lab.expect(0, 'apply', '-f', topology, '--converge', '--yes');
+    await lab.expect(0, 'apply', '-f', topology, '--yes');
     const dryRun = () => lab.coordinator(['restore', '--until', 'end', '--dry-run']);
     // A last scheduled test may still be running.
     await expect.poll(dryRun, pollOptions).toMatchObject({ code: 0 });

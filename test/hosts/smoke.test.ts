@@ -57,12 +57,12 @@ function defineTests(lab: Lab): void {
   });
   afterAll(() => world?.close());
 
-  test('apply --converge installs the matching package and etcd, and creates a healthy cluster', async () => {
+  test('apply installs the matching package and etcd, and creates a healthy cluster', async () => {
     const { deb, rpm } = await agentPackage();
     const file = join(runDir, 'cluster.yaml');
     writeFileSync(file, await topology(lab));
     const install = ['--package', deb, '--package', rpm, '--user', user, '--ssh-config', ssh.sshConfig];
-    await lab.expect(0, 'apply', '-f', file, '--converge', '--yes', ...install);
+    await lab.expect(0, 'apply', '-f', file, '--yes', ...install);
     await waitForHealthyCluster(lab);
     world = new HostsWorld(lab, lab.hosts);
   });

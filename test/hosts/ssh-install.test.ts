@@ -304,7 +304,7 @@ function defineTests(lab: Lab): void {
       await lab.expect(0, 'bootstrap', '--yes');
     });
 
-    test('an upgrade from a repository, or from a file with apply --converge, restarts the agents but not etcd', async () => {
+    test('an upgrade from a repository, or from a file with apply, restarts the agents but not etcd', async () => {
       const pids = (unit: string) => lab.onAll((host) => mainPid(host, unit));
       const agents = await pids('etcd-agent');
       const etcds = await pids('etcd');
@@ -318,7 +318,6 @@ function defineTests(lab: Lab): void {
         'apply',
         '-f',
         join(runDir, 'cluster.yaml'),
-        '--converge',
         '--yes',
         ...options(deb),
       );
@@ -379,15 +378,9 @@ function defineTests(lab: Lab): void {
       expect(stderr).toContain('free up space in /var/tmp on etcd1');
     });
 
-    test('apply --converge connects once to each host, and to a jump host once more for each host behind it', async () => {
+    test('apply connects once to each host, and to a jump host once more for each host behind it', async () => {
       const connections = await countConnections(async () => {
-        const { code, stderr } = await run(
-          'apply',
-          '-f',
-          join(runDir, 'cluster.yaml'),
-          '--converge',
-          '--yes',
-        );
+        const { code, stderr } = await run('apply', '-f', join(runDir, 'cluster.yaml'), '--yes');
         expect(code, stderr).toBe(0);
       });
       expect(await etcd2.must('dpkg-query', '-W', 'etcd-agent')).toContain('0.1.2');

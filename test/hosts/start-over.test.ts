@@ -122,9 +122,7 @@ function defineTests(lab: Lab): void {
 
   test('without sudo, status and apply lead to sudo', async () => {
     await type(printed(await type('coordinator status', 2), /sudo coordinator status/));
-    expect(await type(apply.replace('recovery.txt', 'other.txt'), 7)).toContain(
-      'to use it: sudo coordinator apply',
-    );
+    expect(await type(apply, 7)).toContain('to use it: sudo coordinator apply');
   });
 
   test("a command with sudo leaves the user's own state directory to that user", async () => {
@@ -138,13 +136,13 @@ function defineTests(lab: Lab): void {
   test('the command that status prints for a dead host replaces it after a reinstallation', async () => {
     await third.powerCut();
     const status = await pollUntilMatches(/if the host is lost/, () => type('sudo coordinator status', 3));
-    const command = printed(status, /(?<=if the host is lost: ).*/);
+    const command = printed(status, /(?<=if the host is lost or has a new address: ).*/);
     expect(await type('sudo coordinator member replace etcd2', 5)).toContain(command.split('   #')[0]);
-    await type(command, 5);
+    await type(command, 3);
 
     await reinstall(third);
     third.write('/etc/fstab', '/dev/disk/by-label/etcd /var/lib/etcd ext4 nofail 0 0\n');
-    expect(await type(command, 6)).toContain('/var/lib/etcd is not mounted');
+    expect(await type(command, 3)).toContain('/var/lib/etcd is not mounted');
     third.write('/etc/fstab', '');
     const memberList = await etcdctl('member list');
     // The new host fails a check, so nothing may be removed yet.

@@ -65,7 +65,7 @@ function defineTests(lab: Lab): void {
   const topology = join(runDir, 'cluster.yaml');
   const apply = async (edit: (text: string) => string) => {
     writeFileSync(topology, edit(readFileSync(topology, 'utf8')));
-    await lab.expect(0, 'apply', '-f', topology, '--yes');
+    await lab.expect(0, 'apply', '-f', topology, '--no-converge', '--yes');
   };
 
   describe('before the bootstrap', () => {

@@ -51,7 +51,7 @@ pki: { key: { algo: ecdsa, size: 256 } }
 snapshots: { every: 1h, minFreeBytes: 0 }
 `,
     );
-    await replayShellBlock(host, 'coordinator apply -f cluster.yaml --converge --package etcd-agent_*.deb');
+    await replayShellBlock(host, 'coordinator apply -f cluster.yaml');
     await pollUntil('the agent has verified a snapshot', 120_000, async () => {
       const { stdout } = await host.run('coordinator', 'snapshot', 'list');
       return /\.snapshot\.db .*Z$/m.test(stdout) ? { value: true } : { notYet: stdout };

@@ -97,14 +97,14 @@ function defineTests(lab: Lab): void {
         edited,
         readFileSync(topology, 'utf8').replace(/^etcd:.*\n/m, '$&  options: { ETCD_MEMORY_MLOCK: true }\n'),
       );
-      await lab.expect(0, 'apply', '-f', edited);
+      await lab.expect(0, 'apply', '-f', edited, '--no-converge');
       const { code, stderr } = await dryRun();
       expect(code, stderr).toBe(6);
       for (const host of lab.hosts) {
         expect(stderr).toMatch(new RegExp(`${host.name}: etcd 3.6.18 .*mlock`));
         await pollUntil('the cleanup', 60_000, async () => probeEquals(await leftovers(host), ''));
       }
-      await lab.expect(0, 'apply', '-f', topology);
+      await lab.expect(0, 'apply', '-f', topology, '--no-converge');
     });
 
     test('runs with the user, sandbox and drop-ins of etcd.service, and leaves nothing behind if the agent is killed', async () => {
@@ -397,7 +397,15 @@ function defineTests(lab: Lab): void {
     const edited = join(runDir, 'rejected.yaml');
     const { stdout } = await lab.coordinator(['topology']);
     writeFileSync(edited, stdout.replace(/^etcd:.*\n/m, '$&  options: { ETCD_MAX_WALS: 7 }\n'));
-    const { code, stderr } = await lab.coordinator(['apply', '-f', edited, '--canary', 'etcd1', '--yes']);
+    const { code, stderr } = await lab.coordinator([
+      'apply',
+      '-f',
+      edited,
+      '--no-converge',
+      '--canary',
+      'etcd1',
+      '--yes',
+    ]);
     expect(stderr).toContain('etcd1 failed after the change and was rolled back');
     expect(code).toBe(3);
     await waitUntilHealthy(lab);

@@ -95,8 +95,8 @@ function defineTests(lab: Lab): void {
     const topology = join(runDir, 'cluster.yaml');
     const text = readFileSync(topology, 'utf8');
     writeFileSync(topology, text.replace(`address: ${host.address}`, `address: ${newAddress}`));
-    const apply = () => lab.coordinator(['apply', '-f', topology, '--yes']);
-    const planned = await lab.coordinator(['apply', '-f', topology, '--dry-run']);
+    const apply = () => lab.coordinator(['apply', '-f', topology, '--no-converge', '--yes']);
+    const planned = await lab.coordinator(['apply', '-f', topology, '--no-converge', '--dry-run']);
     expect(planned.stderr).toContain(`${subnet.application} is connected to ${host.name}`);
     const running = apply();
     await pollUntil('etcd.conf has the new address', 300_000, async () =>

@@ -19,7 +19,7 @@ function applySchedule(directory: string, every: string) {
   const { cluster } = world;
   const schedule = `snapshots: { every: ${every}, continuous: true, minFreeBytes: 0, dir: ${directory} }`;
   cluster.writeTopology(`${cluster.topologyText()}${schedule}\n`);
-  return cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+  return cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes']);
 }
 
 async function run(...args: string[]) {

@@ -41,7 +41,7 @@ async function expectRestored(value: string, ...args: string[]) {
 
 function applyDirectory(code: number, directory: string, continuous = true) {
   world.writeTopology(continuous, directory);
-  return run(code, 'apply', '-f', cluster.topologyFile, '--yes');
+  return run(code, 'apply', '-f', cluster.topologyFile, '--no-converge', '--yes');
 }
 
 async function loseQuorum() {
@@ -102,7 +102,9 @@ describe.runIf(canMount && needs('s3'))('an SMB share', { timeout: 600_000 }, ()
   test('another directory on the share is refused, because other users can read it', async () => {
     const edited = join(cluster.dir, 'edited.yaml');
     writeFileSync(edited, readFileSync(cluster.topologyFile, 'utf8').replace(dir, `${dir}2`));
-    expect(await run(6, 'apply', '-f', edited, '--yes')).toContain('would expose all data to other users');
+    expect(await run(6, 'apply', '-f', edited, '--no-converge', '--yes')).toContain(
+      'would expose all data to other users',
+    );
   });
 
   test('stores verified snapshots, and check warns that other users can read them', async () => {

@@ -120,7 +120,7 @@ describe('certificates', () => {
       120_000,
       1_000,
     );
-    await world.cluster.must(['apply', '-f', world.cluster.topologyFile]);
+    await world.cluster.must(['apply', '-f', world.cluster.topologyFile, '--no-converge']);
     expect(before).not.toContain(installed(world, 'etcd.pem').serial);
   });
 

@@ -27,7 +27,7 @@ describe(`etcd ${version}`, () => {
 
   function apply(settings: string, ...flags: string[]) {
     world.cluster.writeTopology(topology(settings));
-    return run('apply', '-f', world.cluster.topologyFile, '--yes', ...flags);
+    return run('apply', '-f', world.cluster.topologyFile, '--no-converge', '--yes', ...flags);
   }
 
   /** Returns the suites that OpenSSL can negotiate on each client and peer port. */

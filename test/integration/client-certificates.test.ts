@@ -178,7 +178,7 @@ describe.each(modes)('password login with clientCertificates: %s, on etcd %s', (
     expect((await readInSession()).status).toBe(200);
     setMode('identify');
     await whileWriting('harden', 'unnamed', async () =>
-      expectExit(await run('apply', '-f', cluster.topologyFile, '--yes'), 0, '--no-cn'),
+      expectExit(await run('apply', '-f', cluster.topologyFile, '--no-converge', '--yes'), 0, '--no-cn'),
     );
     expect((await logIn(cluster.nodes[0]!, 'named')).status).toBe(version === '3.3.25' ? 200 : 400);
     expect((await logIn(cluster.nodes[0]!)).status).toBe(0);
@@ -191,7 +191,7 @@ describe.each(modes)('password login with clientCertificates: %s, on etcd %s', (
 
   test('switching back to password login creates a new etcd user, which a restore of earlier data keeps', async () => {
     setMode(mode);
-    expectExit(await run('apply', '-f', cluster.topologyFile, '--yes'), 0);
+    expectExit(await run('apply', '-f', cluster.topologyFile, '--no-converge', '--yes'), 0);
     expect((await json('auth', 'status')).users).toHaveLength(3);
     expectExit(await restore('undo'), 6);
     expectExit(await restore(path('with.db')), 0);

@@ -1,5 +1,5 @@
-/** `apply --converge` replaces a lost host. test/hosts/start-over.test.ts covers real ssh. The tests run in order. */
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+/** `apply` replaces a lost host. test/hosts/start-over.test.ts covers real ssh. The tests run in order. */
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { expectExit, fingerprintDirectory, type TestCluster, testCluster } from '../support/index.js';
@@ -33,7 +33,7 @@ function start(...more: string[]) {
     readFileSync(cluster.topologyFile, 'utf8').includes(name),
   );
   const hosts = listed.flatMap(({ name }) => ['--host', `${name}=${name}`]);
-  const args = ['apply', '-f', cluster.topologyFile, '--converge', ...hosts, ...more];
+  const args = ['apply', '-f', cluster.topologyFile, ...hosts, ...more];
   return cluster.startCoordinator(args, { env, cwd: cluster.dir, timeoutMs: 400_000 });
 }
 
@@ -82,18 +82,18 @@ test('a new address is refused while the node serves at its old one', async () =
   const text = readFileSync(cluster.topologyFile, 'utf8');
   cluster.writeTopology(text.replace('etcd2, address: 127.0.0.1', 'etcd2, address: 127.0.0.9'));
   mkdirSync(join(cluster.dir, 'bare'));
-  const args = ['apply', '-f', cluster.topologyFile, '--converge', '--host', 'etcd2=bare', ...confirmed];
+  const args = ['apply', '-f', cluster.topologyFile, '--host', 'etcd2=bare', ...confirmed];
   const before = cluster.record();
   expectExit(await cluster.coordinator(args, { env }), 5, 'must be reachable at its new address');
   expect(cluster.record()).toEqual(before);
   cluster.writeTopology(text);
 });
 
-test('a drained node is not replaced', async () => {
-  expectExit(await lost.agentCommand(['drain', '--for', '30s']), 0);
+test('the plan for a drained node says that the replacement ends the drain', async () => {
+  expectExit(await lost.agentCommand(['drain', '--for', '1h']), 0);
   await reinstall(lost);
-  await expectNotReplaced('is expected to return');
   await waitUntilReplaceable();
+  expect((await converge('--dry-run')).stdout).toContain('end the drain of etcd2');
 });
 
 test('with --yes, the cluster name is required, and a dry run changes nothing', async () => {
@@ -133,11 +133,62 @@ test('an interrupted replacement at the same address is resumed', async () => {
   }
   expectExit(await converge(...confirmed), 0);
   await expectThreeMembers();
+  const readDrain = async () =>
+    JSON.parse((await cluster.coordinator(['status', '-o', 'json'])).stdout).drain;
+  await expect.poll(readDrain, { timeout: waitMs }).toBeNull();
+});
+
+test.each(['install', 'bootstrap'])(
+  'a replacement at a new address that stops before the %s stage is reported, and the previous file undoes it',
+  async (stage) => {
+    const text = readFileSync(cluster.topologyFile, 'utf8');
+    const paths = [lost.stateDir, lost.dataDir, lost.confDir];
+    const { address } = lost;
+    const memberIds = async () => (await cluster.etcdctl(['member', 'list'])).stdout.match(/^\w+/gm);
+    const before = await memberIds();
+    await powerOff(lost);
+    for (const path of paths) renameSync(path, `${path}.previous`);
+    await reinstall(lost, '127.0.0.4');
+    cluster.writeTopology(topologyText());
+    await waitUntilReplaceable();
+    const running = start(...confirmed);
+    running.onLine((line) => line.startsWith('Stage') && line.endsWith(stage) && running.kill('SIGKILL'));
+    expect((await running.ended).signal).toBe('SIGKILL');
+
+    await powerOff(lost);
+    for (const path of [...paths, lost.runDir]) rmSync(path, { recursive: true, force: true });
+    for (const path of paths) renameSync(`${path}.previous`, path);
+    lost.address = address;
+    lost.configure({});
+    await lost.startAgent();
+    expect((await cluster.coordinator(['status'])).stdout).toContain('unfinished change');
+
+    cluster.writeTopology(text);
+    await waitFor('a plan', async () => (await converge('--dry-run')).code === 0, waitMs, 1_000);
+    expectExit(await converge(...confirmed), 0);
+    await expectThreeMembers();
+    expect(await memberIds()).toEqual(before);
+  },
+);
+
+test('a lost host is replaced before the members restart with a new setting', async () => {
+  await reinstall(lost);
+  cluster.writeTopology(topologyText().replace('etcd: {', 'etcd: { snapshotCount: 6000,'));
+  await waitUntilReplaceable();
+  expect(await stagesOf('--confirm', 'test')).toEqual([
+    'replace',
+    'install',
+    'bootstrap',
+    'remaining-changes',
+  ]);
+  for (const { confDir } of cluster.nodes)
+    expect(readFileSync(join(confDir, 'etcd.conf'), 'utf8')).toMatch(/SNAPSHOT_COUNT="?6000/);
+  await expectThreeMembers();
 });
 
 test('a host at a new address replaces the member', async () => {
   await reinstall(lost, '127.0.0.2');
-  cluster.writeTopology(topologyText());
+  cluster.writeTopology(topologyText().replace('etcd: {', 'etcd: { snapshotCount: 6000,'));
   await waitUntilReplaceable();
   expect(await stagesOf(...confirmed)).toEqual(['replace', 'apply', 'install', 'bootstrap']);
   await expectThreeMembers();

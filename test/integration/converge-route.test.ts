@@ -1,7 +1,16 @@
-/** `apply --converge` as the only command of an operator: from Ansible, with S3 backups, and in later advice. */
+/** `apply` as the only command of an operator: from Ansible, with S3 backups, and in later advice. */
 
-import { appendFileSync, existsSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
 import { expect, type TestContext, test } from 'vitest';
 import { runPlaybook } from '../support/ansible.js';
 import {
@@ -11,8 +20,10 @@ import {
   fingerprintDirectory,
   repoRoot,
   rotatingEtcdVersion,
+  runProgram,
   type TestNode,
 } from '../support/index.js';
+import { ManualPage } from '../support/manual/page.js';
 import { mockSsh } from '../support/mock-ssh.js';
 import { credentialsText, startS3Server } from '../support/s3-server.js';
 import { needs } from '../tools/needs.js';
@@ -26,17 +37,7 @@ async function bareHost(context: TestContext) {
     readFileSync(cluster.topologyFile, 'utf8').replace('etcd: {', 'etcd: { install: { from: package },'),
   );
   const env = mockSsh(cluster);
-  const args = [
-    'apply',
-    '-f',
-    cluster.topologyFile,
-    '--converge',
-    '--host',
-    'etcd0=etcd0',
-    '--yes',
-    '-o',
-    'json',
-  ];
+  const args = ['apply', '-f', cluster.topologyFile, '--host', 'etcd0=etcd0', '--yes', '-o', 'json'];
   return {
     cluster,
     env,
@@ -57,7 +58,7 @@ test.runIf(needs('ansible'))(
       runPlaybook(
         cluster.dir,
         [join(repoRoot, 'docs/guides/converge.yml'), '-e', JSON.stringify(variables), ...more],
-        { PATH },
+        { PATH, XDG_STATE_HOME: cluster.dir },
       );
 
     expect(await play('--check')).toBe(1);
@@ -72,27 +73,82 @@ test.runIf(needs('ansible'))(
   },
 );
 
-test('advice names apply --converge and its file until the operator applies a topology manually', async (context) => {
+test('a new cluster gets a private recovery file, which the resumed run names last and backup init can move', async (context) => {
   const { cluster, converge } = await bareHost(context);
-  const advice = async (...args: string[]) => {
-    const { stdout, stderr } = await cluster.coordinator(args);
-    return stdout + stderr;
-  };
-  const command = `apply -f ${cluster.topologyFile} --converge`;
   const node = cluster.node('etcd0');
+  const file = join(cluster.dir, 'home/etcd-coordinator-recovery/test.recovery');
+  expectExit(await converge('--dry-run'), 0);
+  expect(existsSync(dirname(file))).toBe(false);
   // The bootstrap stage fails, because a file is in the way of the data directory.
   writeFileSync(node.dataDir, '');
-  expectExit(await converge(), 6);
-  expect(await advice('status')).toContain(command);
-  expect(await advice('status')).not.toMatch(/ bootstrap$/m);
+  expectExit(await converge(), 6, `Move ${file} off this host`);
+  const { stdout } = await cluster.coordinator(['status']);
+  expect(stdout).toMatch(new RegExp(` apply -f ${cluster.topologyFile}$`, 'm'));
   renameSync(node.dataDir, `${node.dataDir}.old`);
-  expectExit(await converge(), 0);
-  expect(await advice('webhook', 'test')).toContain(command);
-  await cluster.must(['apply', '-f', cluster.topologyFile]);
-  expect(await advice('webhook', 'test')).toMatch(/ apply -f FILE$/m);
+  const done = await converge();
+  expectExit(done, 0);
+  expect(done.stderr.trimEnd().split('\n').at(-1)).toContain(`Move ${file} off this host`);
+  expect([file, dirname(file)].map((path) => statSync(path).mode & 0o777)).toEqual([0o600, 0o700]);
+
+  const option = ['--recovery-file', join(cluster.dir, 'recovery.txt')];
+  await cluster.must(['backup', 'init', ...option]);
+  await cluster.must(['backup', 'verify', ...option]);
+  expect(existsSync(file)).toBe(false);
 });
 
-test('apply --converge needs no SSH for manually enrolled hosts, and upgrades to a newly installed etcd before changing settings', async (context) => {
+test('ssh goes only to a host with an older agent, and an upgrade that cannot run blocks no other change', async (context) => {
+  const { cluster, converge, env } = await bareHost(context);
+  expectExit(await converge(), 0);
+  const log = join(cluster.dir, 'ssh.log');
+  writeFileSync(
+    join(cluster.dir, 'mock-bin/ssh'),
+    `#!/bin/sh\necho "$@" >> ${log}\necho 'Connection refused' >&2\nexit 255\n`,
+  );
+  const apply = (version: string, hang: string) => {
+    const carried = join(cluster.dir, `etcd-agent_${version}-1_amd64.deb`);
+    writeFileSync(carried, '!<arch>\n');
+    const text = readFileSync(cluster.topologyFile, 'utf8').replace(/^healing:.*\n/m, '');
+    cluster.writeTopology(`${text}\nhealing: { hang: ${hang} }\n`);
+    return cluster.coordinator(['apply', '-f', cluster.topologyFile], {
+      env: { ...env, COORDINATOR_AGENT_PACKAGE: carried },
+    });
+  };
+  expectExit(await apply('0.6.0', '45s'), 0);
+  expect(existsSync(log)).toBe(false);
+  expectExit(await apply('9.0.0', '50s'), 3, 'etcd-agent is not updated on etcd0');
+  expect(existsSync(log)).toBe(true);
+  expect((await cluster.must(['topology'])).stdout).toContain('hang: 50s');
+});
+
+test('the pipeline of the manual plans a change, and applies it without a terminal', async (context) => {
+  const { cluster, converge, env } = await bareHost(context);
+  expectExit(await converge(), 0);
+  const checkout = join(cluster.dir, 'checkout');
+  mkdirSync(checkout);
+  const original = readFileSync(cluster.topologyFile, 'utf8');
+  const page = new ManualPage('docs/guides/pipeline.md');
+  const job = (step: string, topology: string) => {
+    writeFileSync(join(checkout, 'cluster.yaml'), topology);
+    const PATH = [join(repoRoot, 'node_modules/.bin'), env.PATH].join(':');
+    return runProgram('/bin/sh', ['-ec', page.step(step).text], {
+      cwd: checkout,
+      env: { PATH, COORDINATOR_STATE: cluster.stateDir },
+      timeoutMs: 200_000,
+    });
+  };
+  const edited = original.replace('etcd: {', 'etcd: { snapshotCount: 5000,');
+  expectExit(await job('--dry-run', edited.replace('5000', 'many')), 1);
+  expect(await job('--dry-run', edited)).toMatchObject({ code: 0, stdout: expect.stringContaining('5000') });
+  expect((await cluster.must(['topology'])).stdout).not.toContain('5000');
+  expectExit(await job('--yes', edited), 0);
+  expect(await job('--dry-run', edited)).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('already matches'),
+  });
+  expect(readdirSync(checkout)).toEqual(['cluster.yaml']);
+});
+
+test('apply needs no SSH for manually enrolled hosts, and upgrades to a newly installed etcd before changing settings', async (context) => {
   const manual = await clusterForTest(context, { nodes: 1, version: '3.4.23' });
   const [node] = manual.nodes as [TestNode];
   const text = readFileSync(manual.topologyFile, 'utf8').replace(
@@ -103,7 +159,7 @@ test('apply --converge needs no SSH for manually enrolled hosts, and upgrades to
   await manual.prepare();
   const options = { env: mockSsh(manual), cwd: manual.dir };
   writeFileSync(join(manual.dir, 'mock-bin', 'ssh'), '#!/bin/sh\necho "Connection refused" >&2\nexit 255\n');
-  const args = ['apply', '-f', manual.topologyFile, '--converge', '--yes', '-o', 'json'];
+  const args = ['apply', '-f', manual.topologyFile, '--yes', '-o', 'json'];
   const stages = async () => {
     const { stdout } = await manual.must(args, options);
     return JSON.parse(stdout).stages.map(({ name }: { name: string }) => name);
@@ -123,7 +179,7 @@ test.runIf(needs('s3')).for([
   ['new', ['init', 'backup-key', 'install', 'bootstrap']],
   ['running', ['backup-key', 'apply']],
 ] as const)(
-  'apply --converge validates S3 backups first, and then enables them on a %s cluster',
+  'apply validates S3 backups first, and then enables them on a %s cluster',
   async ([age, stages], context) => {
     const [{ cluster, converge }, s3] = await Promise.all([bareHost(context), startS3Server()]);
     context.onTestFinished(() => s3.stop());
@@ -143,8 +199,7 @@ test.runIf(needs('s3')).for([
     writeFileSync(credentialsFile, credentialsText({ ...s3.credentials.full, secretAccessKey: 'mistyped' }));
     expect((await converge(...option)).stderr).toContain('cannot write to the bucket');
     writeFileSync(credentialsFile, credentialsText(s3.credentials.full));
-    expectExit(await converge(), 6, '--recovery-file recovery.txt');
-    expectExit(await converge('--recovery-file', credentialsFile), 6, 'already exists');
+    expectExit(await converge('--recovery-file', credentialsFile), age === 'new' ? 6 : 2);
     expectExit(await converge('--recovery-file', join(cluster.stateDir, 'key')), 2, 'inside the state');
     expectExit(await converge('--recovery-file', join(cluster.dir, 'missing/key')), 1, 'ENOENT');
     expectExit(await converge(...option, '--dry-run', '--exit-code'), 8);

@@ -1,4 +1,4 @@
-/** `apply --converge` with real agents and etcd. test/hosts/readme.test.ts covers real ssh and package installation. */
+/** `apply` with real agents and etcd. test/hosts/readme.test.ts covers real ssh and package installation. */
 
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
@@ -52,7 +52,7 @@ function edit(numbers: readonly number[], version: string, settings = ''): void 
 
 function start(more: readonly string[], stateDir = cluster.stateDir) {
   const hosts = nodes.flatMap((name) => ['--host', `${name}=${name}`]);
-  const args = ['apply', '-f', cluster.topologyFile, '--converge', '-o', 'json', ...hosts, ...more];
+  const args = ['apply', '-f', cluster.topologyFile, '-o', 'json', ...hosts, ...more];
   return cluster.startCoordinator(args, { env, stateDir, cwd: cluster.dir, timeoutMs: 400_000 });
 }
 
@@ -93,11 +93,11 @@ async function expectConverged(version: string, ...more: string[]): Promise<void
   );
 }
 
-test('apply rejects --package and --parallel without --converge, and --no-restart with it', async () => {
+test('apply rejects --package and --parallel without, and --no-restart with it', async () => {
   const apply = ['apply', '-f', cluster.topologyFile];
-  expectExit(await cluster.coordinator([...apply, '--package', 'a.deb']), 2, '--converge');
-  expectExit(await cluster.coordinator([...apply, '--parallel', '10']), 2, '--converge');
-  expectExit(await cluster.coordinator([...apply, '--converge', '--no-restart']), 2, '--no-restart');
+  expectExit(await cluster.coordinator([...apply, '--package', 'a.deb']), 2);
+  expectExit(await cluster.coordinator([...apply, '--parallel', '10']), 2);
+  expectExit(await cluster.coordinator([...apply, '--no-restart']), 2, '--no-restart');
 });
 
 test('creates no state directory after a refusal, in a dry run or without confirmation', async () => {
@@ -116,14 +116,14 @@ test('creates no state directory after a refusal, in a dry run or without confir
   expect(existsSync(cluster.stateDir)).toBe(false);
 });
 
-test('apply --converge creates a cluster despite being killed, and a second run changes nothing', async () => {
+test('apply creates a cluster despite being killed, and a second run changes nothing', async () => {
   await killAt(['Create the CAs', 'Install etcd-agent', 'Install etcd on', 'Configure ', 'Start etcd']);
   expect(documentOf(await converge('--yes'))).toMatchObject({ outcome: 'done', changed: true });
   await expectConverged('3.5.16');
   expectExit(await cluster.etcdctl(['put', 'key', 'value'], [cluster.node('etcd0')]), 0);
 });
 
-test('apply --converge changes no setting if the same topology adds a node whose agent cannot be installed', async () => {
+test('apply changes no setting if the same topology adds a node whose agent cannot be installed', async () => {
   const before = fingerprintDirectory(cluster.stateDir);
   edit([0, 1], '3.5.16', 'snapshotCount: 5000,');
   expectExit(await converge('--yes'), 6, '--package');
@@ -131,14 +131,14 @@ test('apply --converge changes no setting if the same topology adds a node whose
   await cluster.node('etcd1').startAgent();
 });
 
-test('apply --converge changes no setting if the same topology requests an unsupported etcd downgrade', async () => {
+test('apply changes no setting if the same topology requests an unsupported etcd downgrade', async () => {
   const before = fingerprintDirectory(cluster.stateDir);
   edit([0, 1], '3.3.25', 'snapshotCount: 5000,');
   expectExit(await converge('--yes'), 6, 'downgrade');
   expect(fingerprintDirectory(cluster.stateDir)).toEqual(before);
 });
 
-test('apply --converge changes a setting, upgrades etcd and adds a node under one plan, despite being killed', async () => {
+test('apply changes a setting, upgrades etcd and adds a node under one plan, despite being killed', async () => {
   edit([0, 1], '3.5.30', 'snapshotCount: 5000,');
   const first = cluster.node('etcd0');
   const files = () => [

@@ -31,7 +31,7 @@ async function scheduled(): Promise<Listed[]> {
 async function allowSnapshots(isAllowed: boolean): Promise<void> {
   const setting = `"minFreeBytes":${isAllowed ? 0 : 2 ** 50}`;
   cluster.writeTopology(readFileSync(cluster.topologyFile, 'utf8').replace(/"minFreeBytes":\d+/, setting));
-  await cluster.must(['apply', '-f', cluster.topologyFile]);
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge']);
 }
 
 function flipBit(path: string): void {

@@ -209,7 +209,7 @@ describe(`data and maintenance commands on etcd ${version}`, () => {
       500,
     );
     // The refused quota was not stored in the topology.
-    await runExpecting(['apply', '-f', cluster.topologyFile], 0);
+    await runExpecting(['apply', '-f', cluster.topologyFile, '--no-converge'], 0);
   });
 
   test('quota set applies the quota with a rolling restart, leader last, while a client writes', async () => {
@@ -235,7 +235,7 @@ describe(`data and maintenance commands on etcd ${version}`, () => {
     expect((await runJson(['quota', 'set', '64MiB', '--yes'])).restarted).toEqual([]);
     expect(cluster.etcdPids()).toEqual(now);
     // The file would restore the previous quota and restart members, so apply requires confirmation.
-    await runExpecting(['apply', '-f', cluster.topologyFile], 2);
+    await runExpecting(['apply', '-f', cluster.topologyFile, '--no-converge'], 2);
   });
 
   test('with authentication enabled, data, compact, defrag and restore work with the operator certificate', async () => {

@@ -97,7 +97,7 @@ test('an interrupted destroy blocks apply, is resumed with the same result, and 
     for (const name of some) renameSync(join(state, name), join(cluster.stateDir, name));
   };
   const expectResumed = async () => {
-    const apply = ['apply', '-f', cluster.topologyFile, '--converge', '--yes'];
+    const apply = ['apply', '-f', cluster.topologyFile, '--yes'];
     expectExit(await cluster.coordinator(apply), 6, / destroy\b/);
     expect(await destroy(cluster)).toMatchObject({ state, nodes });
     expect(readdirSync(state)).toEqual(names);
@@ -215,15 +215,7 @@ describe.runIf(needs('s3')).each(['the default', 'a shared'])(
       const oldPrefix = world.settings.prefix;
       const objects = async () => (await world.bucket.list(`${oldPrefix}/test/`)).map(({ key }) => key);
       const before = await objects();
-      const apply = [
-        'apply',
-        '-f',
-        cluster.topologyFile,
-        '--converge',
-        '--recovery-file',
-        recoveryFile,
-        '--yes',
-      ];
+      const apply = ['apply', '-f', cluster.topologyFile, '--recovery-file', recoveryFile, '--yes'];
       expectExit(
         await cluster.coordinator(apply),
         6,

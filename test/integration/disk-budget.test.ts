@@ -52,7 +52,7 @@ describe.runIf(needs('root'))('the snapshot schedule', () => {
     cluster.writeTopology(
       `${cluster.topologyText()}snapshots: { every: 1h, minFreeBytes: 0, dir: ${dir} }\n`,
     );
-    const applied = await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+    const applied = await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes']);
     expect(applied.stderr).toContain('no timer renews the certificates');
     await waitFor('a snapshot', () => taken() > 0, waitMs);
     await redate(365);
@@ -85,7 +85,7 @@ describe.runIf(needs('root'))('the snapshot schedule', () => {
     cluster.writeTopology(
       readFileSync(cluster.topologyFile, 'utf8').replace('every:', 'continuous: true, every:'),
     );
-    await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+    await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes']);
     const replay = () => eventLines(cluster.nodes[0]!).find((line) => line.includes('a test replay'));
     expect(await waitFor('a test replay', replay, waitMs)).toContain('reached revision');
     expect(verified()).toHaveLength(2);
@@ -95,7 +95,7 @@ describe.runIf(needs('root'))('the snapshot schedule', () => {
     cluster.writeTopology(
       readFileSync(cluster.topologyFile, 'utf8').replace('minFreeBytes: 0', 'minFreeBytes: 1GiB, keep: 2'),
     );
-    await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes']);
+    await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes']);
     const reported = async () => {
       const outcome = await cluster.coordinator(['status']);
       return outcome.stdout.includes('no disk space for the next snapshot') ? outcome : undefined;

@@ -142,14 +142,14 @@ test('an archive in which etcd is a symlink is refused, and the installed versio
   mkdirSync(trap);
   symlinkSync('/bin/sh', join(trap, 'etcd'));
   topologyWith(createTar(join(cluster.dir, 'trap.tar.gz'), trap, 'etcd'));
-  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
+  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--no-converge']), 0);
   const refused = await install('etcd0');
   expect(refused.code).not.toBe(0);
   expect(rowsOf(refused)[0]!.message).toContain('etcd is a symlink');
   expect(readlinkSync(join(installDir(node), 'current'))).toBe('3.5.30');
   expect(readdirSync(join(installDir(node), 'incoming'))).toEqual([]);
   topologyWith(good);
-  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
+  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--no-converge']), 0);
 });
 
 /** An archive and a plain binary whose ELF header names an architecture that no test machine has (s390x). */
@@ -170,7 +170,7 @@ function foreignEtcds(): EtcdArchive[] {
 
 test('an archive for another architecture is refused before anything is uploaded', async () => {
   topologyWith(foreignEtcds()[0]!);
-  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
+  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--no-converge']), 0);
   expectExit(await install('--dry-run'), 6, 's390x');
   expectExit(await cluster.bootstrap(), 6, 's390x');
   const check = await cluster.coordinator(['check', '-o', 'json']);
@@ -179,7 +179,7 @@ test('an archive for another architecture is refused before anything is uploaded
   expect(existsSync(join(installDir(cluster.node('etcd1')), 'incoming'))).toBe(false);
   expect(cluster.record()).toBeUndefined();
   topologyWith(good);
-  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
+  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--no-converge']), 0);
 });
 
 test('a corrupt partial upload fails its checksum, and stale leftovers are removed', async () => {
@@ -204,10 +204,10 @@ test('bootstrap installs etcd on the hosts that lack it and starts the cluster w
     expect(readlinkSync(`/proc/${pids[node.name]}/exe`)).toBe(join(installDir(node), '3.5.30', 'etcd'));
 });
 
-test('apply --converge refuses these hosts with a state directory that does not know their cluster, before creating any CA', async () => {
+test('apply refuses these hosts with a state directory that does not know their cluster, before creating any CA', async () => {
   const stateDir = join(cluster.dir, 'mistyped');
   const hosts = cluster.nodes.flatMap(({ name }) => ['--host', `${name}=${name}`]);
-  const args = ['apply', '-f', cluster.topologyFile, '--converge', '--yes', ...hosts];
+  const args = ['apply', '-f', cluster.topologyFile, '--yes', ...hosts];
   expectExit(await cluster.coordinator(args, { env: mockSsh(cluster), stateDir }), 6, '--state');
   expect(existsSync(stateDir)).toBe(false);
 });
@@ -221,14 +221,14 @@ test('a repeated install reports etcd as present on every node', async () => {
 test('apply does not store a binary for another architecture while the cluster runs', async () => {
   const foreign = foreignEtcds()[1]!;
   topologyWith(foreign);
-  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 6, 's390x');
+  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--no-converge']), 6, 's390x');
   expect(existsSync(join(cluster.stateDir, 'etcd', foreign.sha256))).toBe(false);
 });
 
 test('installing another etcd version is refused while members run, and a rerun of bootstrap still succeeds', async () => {
   const pids = cluster.etcdPids();
   topologyWith(etcdArchive(cluster.dir, '3.5.16'));
-  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
+  expectExit(await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--no-converge']), 0);
   const blocked = await install();
   expectExit(blocked, 6);
   expect(rowsOf(blocked)).toMatchObject(

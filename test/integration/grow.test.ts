@@ -43,7 +43,7 @@ function withNodes(kept: readonly TestNode[]): string {
 /** Adds `nodes` to the cluster. `all` lists every node of the resulting topology. */
 async function join(nodes: readonly TestNode[], all: readonly TestNode[]): Promise<void> {
   const { cluster } = world;
-  const applied = await cluster.coordinator(['apply', '-f', withNodes(all)]);
+  const applied = await cluster.coordinator(['apply', '-f', withNodes(all), '--no-converge']);
   expect(applied.code, describeOutcome(applied)).toBe(0);
   await cluster.installTokens(nodes.map(({ name }) => name));
   await cluster.startAgents(nodes);
@@ -76,12 +76,12 @@ test('a node that never joined can have its address corrected and can be removed
   const { cluster, nodes } = world;
   const absent = nodes[3]!;
   const file = withNodes([nodes[0]!, absent]);
-  expectExit(await cluster.coordinator(['apply', '-f', file]), 0);
+  expectExit(await cluster.coordinator(['apply', '-f', file, '--no-converge']), 0);
   cluster.writeTopology(readFileSync(file, 'utf8').replace(/(name: etcd3,.* address: )[^,]+/, '$1127.0.0.9'));
-  expectExit(await cluster.coordinator(['apply', '-f', file]), 0);
+  expectExit(await cluster.coordinator(['apply', '-f', file, '--no-converge']), 0);
   expect((await cluster.must(['topology'])).stdout).toContain('127.0.0.9');
   withNodes(nodes.slice(0, 1));
-  await cluster.must(['apply', '-f', file, '--remove', absent.name, '--yes']);
+  await cluster.must(['apply', '-f', file, '--no-converge', '--remove', absent.name, '--yes']);
   expectExit(await cluster.coordinator(['status']), 0);
 });
 
@@ -89,7 +89,11 @@ test('apply refuses to add a node and change settings at the same time', async (
   const { cluster, nodes } = world;
   const file = withNodes(nodes.slice(0, 2));
   cluster.writeTopology(readFileSync(file, 'utf8').replace('etcd: {', 'etcd: { snapshotCount: 5000,'));
-  expectExit(await cluster.coordinator(['apply', '-f', file]), 6, 'adds nodes and changes others');
+  expectExit(
+    await cluster.coordinator(['apply', '-f', file, '--no-converge']),
+    6,
+    'adds nodes and changes others',
+  );
 });
 
 async function expectGrowth(from: number, to: number, names: readonly string[] = []): Promise<void> {
@@ -120,7 +124,7 @@ test('the cluster shrinks to three nodes without losing a write, but only after 
   const { cluster } = world;
   const { nodes } = cluster;
   const file = withNodes(nodes.slice(0, 3));
-  const refused = await cluster.coordinator(['apply', '-f', file]);
+  const refused = await cluster.coordinator(['apply', '-f', file, '--no-converge']);
   expect(refused.code, describeOutcome(refused)).toBe(6);
   expect(refused.stderr).toMatch(/etcd3, etcd4 are still members/);
   await world.roundWithoutOutage(
@@ -129,7 +133,7 @@ test('the cluster shrinks to three nodes without losing a write, but only after 
       const status = await cluster.node('etcd3').agentCommand(['status', '-o', 'json']);
       expect(JSON.parse(status.stdout)).toMatchObject({ retired: null });
       await cluster.node('etcd4').terminateAgent();
-      await cluster.must(['apply', '-f', file]);
+      await cluster.must(['apply', '-f', file, '--no-converge']);
     },
     { of: nodes.slice(0, 3) },
   );
@@ -148,16 +152,23 @@ test('a replaced healthy host is removed only after its replacement has joined',
   const previous = cluster.node('etcd0');
   const joining = cluster.node('etcd5');
   const next = [...nodes.slice(1, 3), joining];
-  const refused = await cluster.coordinator(['apply', '-f', withNodes(next)]);
+  const refused = await cluster.coordinator(['apply', '-f', withNodes(next), '--no-converge']);
   expect(refused.code, describeOutcome(refused)).toBe(6);
   expect(refused.stderr).toMatch(/next: .* topology +# shows the current topology/);
   expect(refused.stderr).toMatch(/or, to remove etcd0 from the cluster: .* apply -f \S+ --remove etcd0/);
-  const applied = await cluster.coordinator(['apply', '-f', withNodes(next), '--remove', previous.name]);
+  const applied = await cluster.coordinator([
+    'apply',
+    '-f',
+    withNodes(next),
+    '--no-converge',
+    '--remove',
+    previous.name,
+  ]);
   expect(applied.code, describeOutcome(applied)).toBe(0);
   expect(applied.stderr).toContain('etcd0 will be removed after');
   expect((await cluster.must(['topology'])).stdout).toMatch(/name: etcd0\b/);
   // Applying the same file again does not require --remove a second time.
-  const rerun = await cluster.coordinator(['apply', '-f', withNodes(next)]);
+  const rerun = await cluster.coordinator(['apply', '-f', withNodes(next), '--no-converge']);
   expect(rerun.stderr).toContain('etcd0 will be removed after');
   // The removed nodes' agents have been running since the previous test, and must not have rejoined.
   expect(await waitFor('the member list', () => world.list())).toHaveLength(3);
@@ -177,5 +188,8 @@ test('a replaced healthy host is removed only after its replacement has joined',
   await expectRetired(previous, 'the coordinator');
   expect((await cluster.must(['topology'])).stdout).not.toMatch(/name: etcd0\b/);
   expectExit(await cluster.coordinator(['status']), 0);
-  expectExit(await cluster.coordinator(['apply', '-f', withNodes(next), '--dry-run', '--exit-code']), 0);
+  expectExit(
+    await cluster.coordinator(['apply', '-f', withNodes(next), '--no-converge', '--dry-run', '--exit-code']),
+    0,
+  );
 });

@@ -116,13 +116,13 @@ describe('the command line', () => {
     'events --follow',
     'explain etcd0',
     'state export f',
-  ])('%s without a state directory suggests apply --converge and exits 2', async (command) => {
+  ])('%s without a state directory suggests apply and exits 2', async (command) => {
     const outcome = await coordinator(['--state', join(cluster.dir, 'nowhere'), ...command.split(' ')]);
     expectFailure(
       outcome,
       2,
       /^error: there is no coordinator state in \S+nowhere$/m,
-      /^ {2}next: {2}to create a cluster: coordinator --state \S+ apply -f cluster\.yaml --converge /m,
+      /^ {2}next: {2}to create a cluster: coordinator --state \S+ apply -f cluster\.yaml /m,
     );
     expect(existsSync(join(cluster.dir, 'nowhere'))).toBe(false);
   });
@@ -213,7 +213,7 @@ describe('apply with an edited topology', () => {
     const before = storedTopology();
     const file = edited((text) => healing(text.replace('name: test', 'name: other'), '{ mode: watch }'));
     expectFailure(
-      await cluster.coordinator(['apply', '-f', file]),
+      await cluster.coordinator(['apply', '-f', file, '--no-converge']),
       6,
       /immutable once the CAs have been created; nothing was changed$/m,
       /^ {2}where: name: "test" -> "other"$/m,
@@ -227,20 +227,20 @@ describe('apply with an edited topology', () => {
     const file = edited((text) =>
       text.replace('name: etcd2, address: 127.0.0.1', 'name: etcd2, address: 127.0.0.9'),
     );
-    const applied = await cluster.coordinator(['apply', '-f', file]);
+    const applied = await cluster.coordinator(['apply', '-f', file, '--no-converge']);
     expect(applied.code, describeOutcome(applied)).toBe(0);
     expect(applied.stdout).toBe('nodes[2].address: "127.0.0.1" -> "127.0.0.9"\n');
     expect(storedTopology()).toContain('127.0.0.9');
-    expect((await cluster.coordinator(['apply', '-f', edited(() => before)])).code).toBe(0);
+    expect((await cluster.coordinator(['apply', '-f', edited(() => before), '--no-converge'])).code).toBe(0);
   });
 
   it('only prints the change in a dry run, and otherwise stores it for the bootstrap', async () => {
     const before = storedTopology();
     const file = edited((text) => healing(text, '{ orphan: 20m }'));
-    const dry = await cluster.coordinator(['apply', '-f', file, '--dry-run']);
+    const dry = await cluster.coordinator(['apply', '-f', file, '--no-converge', '--dry-run']);
     expect([dry.code, dry.stdout], describeOutcome(dry)).toEqual([0, 'healing.orphan: "15m" -> "20m"\n']);
     expect(storedTopology()).toBe(before);
-    const applied = await cluster.coordinator(['apply', '-f', file]);
+    const applied = await cluster.coordinator(['apply', '-f', file, '--no-converge']);
     expect(applied.code, describeOutcome(applied)).toBe(0);
     expect(storedTopology()).toContain('orphan: 20m');
   });

@@ -28,17 +28,12 @@ function setKey(cluster: TestCluster, value: boolean | undefined): void {
 }
 
 const apply = (cluster: TestCluster, ...more: string[]) =>
-  cluster.coordinator(['apply', '-f', cluster.topologyFile, ...more], {
+  cluster.coordinator(['apply', '-f', cluster.topologyFile, '--no-converge', ...more], {
     env: mockSsh(cluster),
     timeoutMs: 300_000,
   });
 const converge = (cluster: TestCluster, ...more: string[]) =>
-  apply(
-    cluster,
-    '--converge',
-    ...cluster.nodes.flatMap(({ name }) => ['--host', `${name}=${name}`]),
-    ...more,
-  );
+  apply(cluster, ...cluster.nodes.flatMap(({ name }) => ['--host', `${name}=${name}`]), ...more);
 
 describe.runIf(needs('etcd 3.6.18'))(
   'an open cluster with two Patroni clusters and another application',

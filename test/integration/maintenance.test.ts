@@ -50,7 +50,7 @@ class Site {
 
   async apply(maintenance: string | undefined): Promise<void> {
     this.configure(maintenance);
-    await this.cluster.must(['apply', '-f', this.cluster.topologyFile, '--yes']);
+    await this.cluster.must(['apply', '-f', this.cluster.topologyFile, '--no-converge', '--yes']);
   }
 
   /** Returns false if etcd did not acknowledge the write. */

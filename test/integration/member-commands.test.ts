@@ -157,7 +157,9 @@ test('a member removed while its host was down loses its access, and stays out u
   const removed = await removal(third!);
   expect(removed).toMatchObject({ outcome: 'removed', missed: [{ node: third!.name }] });
   expect(await accepting(agentCredentials(third!))).toEqual([false, false]);
-  expect(await runJson(['apply', '-f', world.cluster.topologyFile], 0)).toMatchObject({ missed: [] });
+  expect(await runJson(['apply', '-f', world.cluster.topologyFile, '--no-converge'], 0)).toMatchObject({
+    missed: [],
+  });
   const mark = latestEventSequence(third!);
   await third!.startAgent();
   await waitForRemovalEvent(third!, oldId, mark);
@@ -173,7 +175,7 @@ test('apply refuses a compaction mode without a retention before any agent sees 
   const { cluster } = world;
   const { stdout } = await cluster.must(['topology']);
   cluster.writeTopology(stdout.replace('etcd: {', 'etcd: { autoCompactionMode: revision,'));
-  const outcome = await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes']);
+  const outcome = await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes']);
   expectExit(outcome, 2);
   expect(outcome.stderr).toContain('autoCompactionMode and autoCompactionRetention');
 });

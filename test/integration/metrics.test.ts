@@ -275,7 +275,7 @@ test('the agents can be scraped at new addresses without new certificates', asyn
   const before = readFileSync(cluster.topologyFile, 'utf8');
   let at = 0;
   cluster.writeTopology(before.replaceAll('address: 127.0.0.1,', () => `address: 127.0.0.${31 + at++},`));
-  const apply = ['apply', '-f', cluster.topologyFile, '--yes', '--confirm', 'test'];
+  const apply = ['apply', '-f', cluster.topologyFile, '--no-converge', '--yes', '--confirm', 'test'];
   expectExit(await cluster.coordinator(apply), 0, 'monitoring export');
   expect(await statuses(monitor)).toEqual([200, 200, 200]);
 });

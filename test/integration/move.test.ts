@@ -49,7 +49,9 @@ async function listenEverywhere(node: TestNode): Promise<void> {
 async function apply(text: string, ...more: string[]) {
   const { cluster } = world;
   cluster.writeTopology(text);
-  return cluster.coordinator(['apply', '-f', cluster.topologyFile, ...more], { timeoutMs: 300_000 });
+  return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--no-converge', ...more], {
+    timeoutMs: 300_000,
+  });
 }
 
 test("moving to another node's port or to an address without an agent is refused and changes nothing", async () => {
@@ -149,12 +151,18 @@ test('three nodes move to new addresses one at a time, even if apply is killed t
   await world.roundWithoutOutage(async () => {
     for (const node of nodes) await listenEverywhere(node);
     cluster.writeTopology(text);
-    const killed = cluster.startCoordinator(['apply', '-f', cluster.topologyFile, '--yes']);
+    const killed = cluster.startCoordinator(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes']);
     killed.onLine((line) => {
       if (/^Restart etcd\d: done/.test(line)) killed.kill('SIGKILL');
     });
     expect((await killed.ended).stderr).toMatch(/Restart etcd\d: done/);
-    const secondRun = cluster.startCoordinator(['apply', '-f', cluster.topologyFile, '--yes']);
+    const secondRun = cluster.startCoordinator([
+      'apply',
+      '-f',
+      cluster.topologyFile,
+      '--no-converge',
+      '--yes',
+    ]);
     const isRestarting = (node: TestNode) =>
       secondRun.stderr().includes(`Restart ${node.name} ...`) &&
       node.confValue('ETCD_LISTEN_PEER_URLS')!.includes(newAddresses.get(node)!);
@@ -169,7 +177,9 @@ test('three nodes move to new addresses one at a time, even if apply is killed t
     await cluster.must(['restart', 'etcd0', '--yes']);
     expect(storedRecord().generation).toBe(generation);
     // This copy still has the old addresses, as an operator on another host might.
-    const old = await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes'], { stateDir: copy });
+    const old = await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes'], {
+      stateDir: copy,
+    });
     expect(old.code, describeOutcome(old)).toBe(6);
     expect(old.stderr).toContain('state directory is stale');
     const rerun = await apply(text, '--yes');

@@ -111,7 +111,7 @@ test.runIf(needs('root'))(
     expectExit(await run('playground', 'up', '--dir', join(cluster.dir, 'playground')), 6, 'requires Linux');
     await putKey(cluster, '/portable', 'in the snapshot');
     cluster.writeTopology(`${cluster.topologyText()}${continuousBackupYaml}`);
-    const apply = () => run('apply', '-f', cluster.topologyFile, '--yes');
+    const apply = () => run('apply', '-f', cluster.topologyFile, '--no-converge', '--yes');
     const lock = await acquireLock(join(cluster.stateDir, 'lock'), 'another command');
     expect((await apply()).stderr).toContain('another command');
     await lock.release();

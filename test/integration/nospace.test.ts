@@ -184,7 +184,7 @@ describe('a NOSPACE alarm without automatic maintenance', () => {
 describe('a NOSPACE alarm caused by overwriting one large key, with automatic compaction (emergencyRetention: auto)', () => {
   beforeAll(async () => {
     writeTopology('maintenance: { emergencyRetention: auto }\n');
-    await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+    await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes']);
   });
 
   test("with the leader's agent frozen, another agent defragments that member, one member at a time", async () => {
@@ -244,7 +244,7 @@ async function interruptApply(): Promise<void> {
   cluster.writeTopology(
     readFileSync(cluster.topologyFile, 'utf8').replace('etcd: { ', '$&snapshotCount: 50000, '),
   );
-  const apply = cluster.startCoordinator(['apply', '-f', cluster.topologyFile, '--yes']);
+  const apply = cluster.startCoordinator(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes']);
   apply.onLine((line) => /^Restart \w+: done/.test(line) && apply.kill('SIGKILL'));
   await apply.ended;
   for (const admin of admins) await untilHealthy(admin);
@@ -254,7 +254,7 @@ test('if live keys fill the quota after an interrupted apply, quota set works wi
   tags: 'extended',
 }, async () => {
   writeTopology();
-  await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes']);
   const missing = cluster.nodes[2]!;
   const setQuota = (size: string) => cluster.coordinator(['-o', 'json', 'quota', 'set', size, '--yes']);
   await interruptApply();

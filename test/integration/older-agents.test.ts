@@ -151,7 +151,7 @@ describe.runIf(needs(`release ${oldestRelease}`))('a cluster in which two of thr
     await upgradeAgent(cluster.node('etcd2'));
     return () => cluster.close();
   });
-  const advice = 'install etcd0 etcd1 --package FILES';
+  const advice = 'install etcd0 etcd1 --package etcd-agent_*.deb';
 
   test('status names them with their upgrade command, and reports healthy members', async () => {
     const { code, stdout } = await cluster.coordinator(['status']);
@@ -243,7 +243,7 @@ async function value(): Promise<string> {
 
 function apply(edit: (text: string) => string, ...options: string[]) {
   cluster.writeTopology(edit(readFileSync(join(cluster.stateDir, 'cluster.yaml'), 'utf8')));
-  return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes', ...options]);
+  return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes', ...options]);
 }
 
 async function status() {

@@ -34,7 +34,8 @@ beforeAll(async () => {
   return () => world.close();
 });
 
-const apply = () => world.cluster.coordinator(['apply', '-f', world.cluster.topologyFile, '--yes']);
+const apply = () =>
+  world.cluster.coordinator(['apply', '-f', world.cluster.topologyFile, '--no-converge', '--yes']);
 
 /** Takes a VM snapshot of etcd2 before the change, and reverts to it afterward. */
 async function revertAfter(change: () => Promise<unknown>) {
@@ -131,7 +132,7 @@ test('a revoked node key and a removed node stay rejected if a host is reverted 
   await revertAfter(async () => {
     await cluster.must(['certs', 'revoke', 'node/etcd1', '--yes']);
     cluster.writeTopology(readFileSync(cluster.topologyFile, 'utf8').replace(/.*name: etcd3,.*\n?/, ''));
-    await cluster.must(['apply', '-f', cluster.topologyFile, '--remove', 'etcd3', '--yes']);
+    await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge', '--remove', 'etcd3', '--yes']);
   });
   await expectFirst('changeMissed');
   for (const accepting of copies) expect(await accepting('etcd0', 'etcd1')).toEqual([]);

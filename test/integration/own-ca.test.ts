@@ -110,7 +110,7 @@ test('an intermediate CA issues the certificates, and clients that trust the roo
   const pids = target.etcdPids();
   const { stdout } = await target.must(['topology']);
   target.writeTopology(stdout.replace('chain.pem', 'chain-2.pem').replace('issuing-key', 'issuing-2-key'));
-  expectExit(await target.coordinator(['apply', '-f', target.topologyFile]), 0);
+  expectExit(await target.coordinator(['apply', '-f', target.topologyFile, '--no-converge']), 0);
   expectExit(await target.coordinator(['certs', 'renew', '--due']), 0);
   expect(readCertificate(serverOf(target)).issuerCN).toBe('Company Servers 2');
   expect(await isAccepted(target, app)).toBe(true);
@@ -128,7 +128,7 @@ test('an intermediate CA issues the certificates, and clients that trust the roo
   // A compromised intermediate is revoked, because its root stays trusted.
   await expectWithdrawn(target, [caKey(target, 'client')], async () => {
     target.writeTopology(stdout);
-    await target.must(['apply', '-f', target.topologyFile]);
+    await target.must(['apply', '-f', target.topologyFile, '--no-converge']);
     await target.must(['certs', 'rotate-ca', 'etcd', '--stolen', '--yes'], { timeoutMs: 120_000 });
   });
 });
@@ -161,7 +161,7 @@ test('a signer program signs every certificate, and invalid output from it is re
   // Switch to another signer. The members still trust the same root.
   const { stdout } = await target.must(['topology']);
   target.writeTopology(stdout.replace(signer, corporatePki.sign));
-  expectExit(await target.coordinator(['apply', '-f', target.topologyFile]), 0);
+  expectExit(await target.coordinator(['apply', '-f', target.topologyFile, '--no-converge']), 0);
   writeFileSync(signer, '#!/bin/sh\nexit 1\n');
   expectExit(await target.coordinator(['certs', 'renew']), 0);
   const signed = new Set(readFileSync(join(corporatePki.dir, 'signed'), 'utf8').split('\n'));
@@ -192,7 +192,7 @@ test('bootstrap writes CSRs to a directory and resumes after they are manually s
   // A new DNS name requires a new CSR for the same key.
   const { stdout } = await target.must(['topology']);
   target.writeTopology(stdout.replace('name: etcd0,', 'name: etcd0, dns: [db0.example.org],'));
-  const named = await target.coordinator(['apply', '-f', target.topologyFile, '--yes']);
+  const named = await target.coordinator(['apply', '-f', target.topologyFile, '--no-converge', '--yes']);
   expect(named.stderr, describeOutcome(named)).toContain('to be signed');
   await signAll();
   expectExit(await target.coordinator(['certs', 'renew']), 0);
@@ -213,7 +213,7 @@ test('a running cluster rotates to a company CA and back, and its clients keep w
   const app = await issueClientCertificate(target, 'app');
   const { stdout } = await target.must(['topology']);
   target.writeTopology(stdout.replace(/^pki: .*$/m, `pki: ${pki(`key: ${corporatePki.key}`)}`));
-  const applied = await target.coordinator(['apply', '-f', target.topologyFile]);
+  const applied = await target.coordinator(['apply', '-f', target.topologyFile, '--no-converge']);
   expectExit(applied, 0);
   expect(applied.stderr).toContain('certs rotate-ca');
   expectExit(await target.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 }), 0);
@@ -230,7 +230,7 @@ test('a running cluster rotates to a company CA and back, and its clients keep w
 
   // Rotate back to a generated CA, while clients trust only the company root.
   target.writeTopology(stdout);
-  expectExit(await target.coordinator(['apply', '-f', target.topologyFile]), 0);
+  expectExit(await target.coordinator(['apply', '-f', target.topologyFile, '--no-converge']), 0);
   expectExit(await target.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 }), 0);
   expect(readCertificate(serverOf(target)).issuerCN).not.toContain('Company Servers 2');
   expect(await isAccepted(target, app)).toBe(true);
@@ -296,9 +296,9 @@ test('server certificates without localhost and the node name work for etcdctl a
   expectExit(await cluster.bootstrap(), 0);
 
   writePki(', defaultHosts: []');
-  expect((await cluster.must(['apply', '-f', cluster.topologyFile, '--yes'])).stderr).toContain(
-    'certs renew',
-  );
+  expect(
+    (await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes'])).stderr,
+  ).toContain('certs renew');
   expect(hosts()).toEqual(['etcd0', 'localhost', '127.0.0.2', '127.0.0.1']);
   await cluster.must(['certs', 'renew']);
   expect(hosts()).toEqual(['127.0.0.2']);

@@ -92,7 +92,7 @@ for (const [mode, from, to] of all)
       test('a new node receives the password and becomes a voter', async () => {
         const node = cluster.nodes[2]!;
         writeTopology();
-        expectExit(await run('apply', '-f', cluster.topologyFile), 0);
+        expectExit(await run('apply', '-f', cluster.topologyFile, '--no-converge'), 0);
         await cluster.installTokens([node.name]);
         await node.startAgent();
         expectExit(await run('bootstrap', '--yes'), 0);

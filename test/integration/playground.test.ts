@@ -81,12 +81,12 @@ describe('playground', () => {
     expectExit(await coordinator('--state', join(dir, 'coordinator'), 'health'), 0);
   });
 
-  test('a dry run of apply --converge refuses to install an etcd binary from a file, because the agents have a fixed etcdBinary', async () => {
+  test('a dry run of apply refuses to install an etcd binary from a file, because the agents have a fixed etcdBinary', async () => {
     const sha256 = createHash('sha256').update(readFileSync(etcd)).digest('hex');
     const file = join(dir, 'other-etcd.yaml');
     const install = `install: { from: file, file: ${etcd}, sha256: ${sha256} }, `;
     writeFileSync(file, readFileSync(join(dir, 'cluster.yaml'), 'utf8').replace('etcd: { ', `$&${install}`));
-    const words = ['apply', '-f', file, '--converge', '--dry-run'];
+    const words = ['apply', '-f', file, '--dry-run'];
     expectExit(await coordinator('--state', join(dir, 'coordinator'), ...words), 6, 'etcdBinary');
   });
 

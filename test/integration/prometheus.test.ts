@@ -54,7 +54,7 @@ describe.runIf(needs('prometheus'))('Prometheus with the exported files', () => 
       join(playground, 'cluster.yaml'),
       'snapshots: { every: 1h, minFreeBytes: 16MiB, continuous: true }\n',
     );
-    await coordinator('apply', '-f', join(playground, 'cluster.yaml'), '--yes');
+    await coordinator('apply', '-f', join(playground, 'cluster.yaml'), '--no-converge', '--yes');
   });
 
   test('promtool accepts the configuration and a real scrape', async () => {

@@ -64,7 +64,7 @@ test('a single host with a new address keeps its keys and their history', async 
   expectExit(await cluster.bootstrap(), 0);
   const { header } = JSON.parse((await cluster.etcdctl(['put', 'key', 'first', '-w', 'json'])).stdout);
   expectExit(await cluster.etcdctl(['put', 'key', 'second']), 0);
-  const converge = [...(await loseAddresses(cluster, context)), '--converge'];
+  const converge = [...(await loseAddresses(cluster, context))];
   expectExit(await cluster.coordinator([...converge, '--yes'], longTimeout), 2, '--confirm test');
   await killAt(cluster, [...converge, ...confirmed], 'Restore the snapshot');
   await cluster.must([...converge, ...confirmed], longTimeout);
@@ -97,7 +97,7 @@ async function expectMoved(cluster: TestCluster): Promise<void> {
   for (const { peerURL } of cluster.nodes) expect(members.stdout).toContain(peerURL);
   expect((await cluster.must(['topology'])).stdout).toBe(readFileSync(cluster.topologyFile, 'utf8'));
   await cluster.must(['status']);
-  await cluster.must(['apply', '-f', cluster.topologyFile, '--dry-run', '--exit-code']);
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge', '--dry-run', '--exit-code']);
 }
 
 test.runIf(needs('etcd 3.5.16'))(
@@ -115,7 +115,13 @@ test.runIf(needs('etcd 3.5.16'))(
     await node.startAgent();
     cluster.writeTopology(cluster.topologyText());
 
-    const refused = await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes']);
+    const refused = await cluster.coordinator([
+      'apply',
+      '-f',
+      cluster.topologyFile,
+      '--no-converge',
+      '--yes',
+    ]);
     expectExit(refused, 6, 'member remove etcd2');
     for (const command of /next: +(.*)/.exec(refused.stderr)![1]!.split('; '))
       expectExit(await pasteCommand(`${command} --yes`), 0);

@@ -29,7 +29,7 @@ beforeAll(async () => {
 
 function apply(settings: string, flag = '--yes') {
   cluster.writeTopology(original.replace('electionTimeout: 1000', `electionTimeout: 1000, ${settings}`));
-  return cluster.coordinator(['apply', '-f', cluster.topologyFile, flag]);
+  return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--no-converge', flag]);
 }
 
 async function useBinary(etcdBinary: string): Promise<void> {

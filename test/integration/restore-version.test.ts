@@ -57,7 +57,7 @@ test('restoring a pre-upgrade snapshot returns to the older etcd version in the 
   const before = join(cluster.dir, 'before.db');
   expectExit(await cluster.etcdctl(['put', 'key', 'before']), 0);
   cluster.writeTopology(topologies.get(newer)!);
-  await run(['apply', '-f', cluster.topologyFile]);
+  await run(['apply', '-f', cluster.topologyFile, '--no-converge']);
   await run(['upgrade', '--yes', '--snapshot', before]);
   expectExit(await cluster.etcdctl(['put', 'key', 'after']), 0);
 
@@ -113,7 +113,7 @@ test.runIf(needs('etcd 3.5.37', 'etcd 3.6.18'))('a replay continues across an up
   cluster.writeTopology(
     cluster.topologyText().replace('etcd: {', `etcd: { ${install('3.6.18')}`) + continuousBackupYaml,
   );
-  await cluster.must(['apply', '-f', cluster.topologyFile, '--converge', ...confirmed], { cwd: cluster.dir });
+  await cluster.must(['apply', '-f', cluster.topologyFile, ...confirmed], { cwd: cluster.dir });
   const revision = await putKey(cluster, '/app/new', 'new');
   await waitForRecoveryWindows(cluster, await putKey(cluster, '/app/new', 'too late'));
   expectExit(
@@ -130,7 +130,7 @@ test.runIf(needs('etcd 3.3.25'))(
     const cluster = await clusterForTest(context, { version: '3.3.25', nodes: 1 });
     const apply = (snapshots: string) => {
       cluster.writeTopology(cluster.topologyText() + snapshots);
-      return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes']);
+      return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes']);
     };
     await cluster.prepare();
     await apply(continuousBackupYaml);

@@ -74,7 +74,7 @@ function removal({ name }: TestNode): string[] {
   cluster.writeTopology(
     readFileSync(cluster.topologyFile, 'utf8').replace(new RegExp(`.*name: ${name},.*\n?`), ''),
   );
-  return ['apply', '-f', cluster.topologyFile, '--remove', name];
+  return ['apply', '-f', cluster.topologyFile, '--no-converge', '--remove', name];
 }
 
 test('commands run from an outdated copy of the state directory do not undo a certificate revocation', async () => {
@@ -131,7 +131,7 @@ test('a removed node loses access with every certificate it had, and can join ag
   await expectRetired(node, 'the coordinator');
 
   cluster.writeTopology(fullTopology);
-  await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes']);
   expectExit(await cluster.bootstrap(), 0);
   expect(await accepting([...previous, ...ofNode(node)])).toEqual([0, 0, 0, 0, 0, 0, 3, 3, 3]);
   expect(ofNode(node).filter(({ key }) => previous.some((each) => each.key === key))).toEqual([]);
@@ -153,7 +153,7 @@ test("apply reverses a wrong retirement without moving the member's data", async
   rmSync(specFile);
   await node.startAgent();
   await expectRetired(node, 'mistake');
-  await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes']);
   expect((await cluster.must(['status', '-o', 'json'])).stdout).toContain(spec.memberId);
   expect(movedDataDirs(node)).toEqual([]);
 });

@@ -59,7 +59,7 @@ const without = (text: string, ...nodes: TestNode[]) =>
 function startApply(text: string, ...flags: string[]) {
   const { cluster } = world;
   cluster.writeTopology(text);
-  return cluster.startCoordinator(['apply', '-f', cluster.topologyFile, '--yes', ...flags], {
+  return cluster.startCoordinator(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes', ...flags], {
     timeoutMs: 300_000,
   });
 }

@@ -61,7 +61,7 @@ describe('a running three-member cluster', () => {
   test('applies new settings without losing a write, even if interrupted between two members', async () => {
     const file = edited('snapshotCount: 5000, options: { ETCD_MAX_TXN_OPS: 256 }');
     await world.roundWithoutOutage(async () => {
-      const running = world.cluster.startCoordinator(['apply', '-f', file, '--yes']);
+      const running = world.cluster.startCoordinator(['apply', '-f', file, '--no-converge', '--yes']);
       running.onLine((line) => {
         if (line.startsWith('Restart ') && line.endsWith(' ...')) running.kill('SIGINT');
       });
@@ -71,7 +71,7 @@ describe('a running three-member cluster', () => {
       expect(world.nodes.filter((node) => node.confValue('ETCD_SNAPSHOT_COUNT') !== undefined)).toHaveLength(
         1,
       );
-      expectExit(await world.cluster.coordinator(['apply', '-f', file, '--yes']), 0);
+      expectExit(await world.cluster.coordinator(['apply', '-f', file, '--no-converge', '--yes']), 0);
     });
     expect(valuesOnMembers('ETCD_SNAPSHOT_COUNT')).toEqual(['5000', '5000', '5000']);
     expect(valuesOnMembers('ETCD_MAX_TXN_OPS')).toEqual(['256', '256', '256']);
@@ -114,10 +114,17 @@ describe('a running three-member cluster', () => {
 
   test('an apply dry run lists the planned restarts, and --no-restart leaves them pending', async () => {
     const file = edited('maxRequestBytes: 2000000');
-    const planned = await world.cluster.coordinator(['apply', '-f', file, '--dry-run', '--exit-code']);
+    const planned = await world.cluster.coordinator([
+      'apply',
+      '-f',
+      file,
+      '--no-converge',
+      '--dry-run',
+      '--exit-code',
+    ]);
     expect(planned.code, describeOutcome(planned)).toBe(8);
     expect(planned.stdout).toMatch(/^restart etcd0, etcd1, etcd2, one at a time$/m);
-    const unconfirmed = await world.cluster.coordinator(['apply', '-f', file]);
+    const unconfirmed = await world.cluster.coordinator(['apply', '-f', file, '--no-converge']);
     expect(unconfirmed.code, describeOutcome(unconfirmed)).toBe(2);
     await world.cluster.must(['apply', '-f', file, '--no-restart']);
     expect(await pending()).toHaveLength(3);
@@ -183,7 +190,7 @@ describe('a running three-member cluster', () => {
       cluster.writeTopology(
         `${(await run('topology')).stdout}snapshots: { every: 24h, minFreeBytes: 1MiB }\n`,
       );
-      await run('apply', '-f', cluster.topologyFile, '--yes');
+      await run('apply', '-f', cluster.topologyFile, '--no-converge', '--yes');
       await waitFor('a scheduled snapshot', () => world.nodes.some(hasSnapshot), 120_000, 500);
     });
   });
@@ -203,7 +210,13 @@ describe('a running three-member cluster', () => {
       await node.startAgent();
       const pids = cluster.etcdPids();
       disk.fill();
-      const refused = await cluster.coordinator(['apply', '-f', edited('maxRequestBytes: 3000000'), '--yes']);
+      const refused = await cluster.coordinator([
+        'apply',
+        '-f',
+        edited('maxRequestBytes: 3000000'),
+        '--no-converge',
+        '--yes',
+      ]);
       expectExit(refused, 1, /etcd1 failed: .*ENOSPC[\s\S]*next: +free up disk space/);
       expect(cluster.etcdPids()).toEqual(pids);
     },

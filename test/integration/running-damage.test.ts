@@ -115,7 +115,7 @@ describe('one member that etcdctl has defragmented', () => {
     await damage(node);
     await etcdctl(cluster, node, ['defrag']);
     cluster.writeTopology(`${readFileSync(cluster.topologyFile, 'utf8')}snapshots: { every: 1h }\n`);
-    await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+    await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes']);
     const file = join(cluster.dir, 'saved.db');
     const warning = /the database may be damaged: revisions \d+ to \d+ are missing/;
     expect((await cluster.must(['snapshot', 'save', file, '--verify'])).stdout).toMatch(warning);

@@ -45,7 +45,7 @@ function etcdctl(...args: string[]): Promise<string> {
 
 function apply(continuous: boolean): Promise<ProgramOutcome> {
   world.writeTopology(continuous);
-  return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes']);
+  return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes']);
 }
 
 function revisionOf(verified: ProgramOutcome): number {

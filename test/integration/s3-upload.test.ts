@@ -63,7 +63,7 @@ async function run(args: readonly string[], code = 0) {
   return { ...outcome, document: JSON.parse(outcome.stdout || '{}') };
 }
 const apply = (code = 0, ...more: string[]) =>
-  run(['apply', '-f', cluster.topologyFile, '--yes', ...more], code);
+  run(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes', ...more], code);
 const upload = async (on = node): Promise<string> =>
   (await run(['snapshot', 'upload', '--from', on.name])).document.name;
 const complete = async () =>
@@ -267,7 +267,7 @@ describe.runIf(needs('s3'))('snapshot uploads', () => {
     expect(twin.record()).toBeUndefined();
   });
 
-  test('an unusable bucket does not block an unrelated change, and apply --converge rotates credentials', {
+  test('an unusable bucket does not block an unrelated change, and apply rotates credentials', {
     tags: 'extended',
   }, async () => {
     front.fault = 'skew';
@@ -276,9 +276,9 @@ describe.runIf(needs('s3'))('snapshot uploads', () => {
     expect((await apply(3)).stderr).toContain('the agents keep their S3 credentials');
     expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.writeOnly.secretAccessKey);
     front.fault = 'none';
-    await apply(0, '--converge');
+    await apply(0);
     expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.full.secretAccessKey);
-    expect((await apply(0, '--converge')).document).toMatchObject({ changed: false });
+    expect((await apply(0)).document).toMatchObject({ changed: false });
   });
 
   test("the S3 secret key is stored only in the agent's key directory, and is deleted when S3 is removed from the topology", async () => {
@@ -303,6 +303,8 @@ describe.runIf(needs('s3'))('snapshot uploads', () => {
     cluster.writeTopology(topologyOf(cluster));
     await apply();
     await cluster.must(['state', 'refresh'], { stateDir });
-    await cluster.must(['apply', '-f', cluster.topologyFile, '--dry-run', '--exit-code'], { stateDir });
+    await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge', '--dry-run', '--exit-code'], {
+      stateDir,
+    });
   });
 });

@@ -106,7 +106,7 @@ describe('a shared backup directory', () => {
   test('pruning deletes the backups from before an upgrade and a restore, but none of another cluster', async () => {
     const before = await verifiedNames(cluster);
     schedule(neighbor, '10s', 1);
-    await neighbor.must(['apply', '-f', neighbor.topologyFile, '--yes']);
+    await neighbor.must(['apply', '-f', neighbor.topologyFile, '--no-converge', '--yes']);
     await waitFor('the earlier snapshots to be pruned', () => !earlier.some(isStored), waitMs, 500);
     await powerOff(neighbor.node('etcd0'));
     expect(await verifiedNames(cluster)).toEqual(before);

@@ -187,7 +187,7 @@ const variations: readonly Variation[] = [
       cluster.writeTopology(
         readFileSync(cluster.topologyFile, 'utf8').replace(', moveSlowLeader: false', ''),
       );
-      await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+      await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes']);
       await slow.waitForNewLeader(leader);
     },
   },

@@ -116,7 +116,7 @@ test('status is degraded at once if no snapshot fits, and reports it as overdue 
 
 test('status reports why scheduled snapshots fail, and stays degraded even if the topology file was just modified', async () => {
   schedule('10s', '900000GiB');
-  await cluster.must(['apply', '-f', cluster.topologyFile]);
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge']);
   await waitFor(
     'overdue snapshots',
     async () => {
@@ -135,7 +135,7 @@ test('status reports why scheduled snapshots fail, and stays degraded even if th
 
 test('status changes from degraded to healthy once a scheduled snapshot succeeds after earlier failures', async () => {
   schedule('1h', '0');
-  await cluster.must(['apply', '-f', cluster.topologyFile]);
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge']);
   stored = await waitFor(
     'a verified snapshot',
     () =>
@@ -238,7 +238,7 @@ test('a damaged local copy is moved aside and replaced', async () => {
 test("if the agents' newest snapshot is damaged, snapshot fetch falls back to an older one, but restore latest fails", async () => {
   // From here on, keep the agent from replacing a damaged or old snapshot.
   schedule('1h', '900000GiB');
-  await cluster.must(['apply', '-f', cluster.topologyFile]);
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge']);
   const name = stored.name.replace(/\d{8}T/, '20990101T');
   copyFileSync(metadataOf(stored.name), metadataOf(name));
   editJson(metadataOf(name), { name, sha256: '0'.repeat(64), at: new Date() });
@@ -325,7 +325,7 @@ test('if no snapshot can be taken after a restore, status is degraded, restore l
   );
   expect(await fetch(3)).toMatchObject({ predatesRestore: true });
   schedule('1h', '0');
-  await cluster.must(['apply', '-f', cluster.topologyFile]);
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge']);
   await waitFor(
     'the first snapshot',
     async () => !(await cluster.coordinator(['status', '-o', 'json'])).stdout.includes('noneSinceRestore'),

@@ -157,7 +157,7 @@ describe(`with etcd ${version}`, () => {
   test('agents take scheduled snapshots in turn and keep the configured number', async () => {
     const policy = 'snapshots: { every: 10s, keep: 1, minFreeBytes: 0 }\n';
     cluster.writeTopology(cluster.topologyText() + policy);
-    await cluster.must(['apply', '-f', cluster.topologyFile]);
+    await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge']);
     const listed = async () =>
       (await json(['snapshot', 'list'])).nodes as {
         node: string;
@@ -179,7 +179,7 @@ describe(`with etcd ${version}`, () => {
       5_000,
     );
     cluster.writeTopology(cluster.topologyText());
-    await cluster.must(['apply', '-f', cluster.topologyFile]);
+    await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge']);
     // A snapshot that was already in progress can still replace the listed one.
     const { kept, outcome } = await waitFor(
       'a snapshot that is not pruned',
@@ -214,7 +214,7 @@ describe(`with etcd ${version}`, () => {
   }, async () => {
     const schedule = async (settings: string) => {
       cluster.writeTopology(`${cluster.topologyText()}snapshots: { ${settings}, minFreeBytes: 0 }\n`);
-      return cluster.coordinator(['apply', '-f', cluster.topologyFile]);
+      return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--no-converge']);
     };
     const mostOnOneNode = async () => {
       const { nodes } = (await json(['snapshot', 'list'])) as {
@@ -228,7 +228,7 @@ describe(`with etcd ${version}`, () => {
     expectExit(await schedule('every: 24h, keep: 1'), 0);
     await waitFor('one snapshot on each node', async () => (await mostOnOneNode()) === 1, 120_000, 2_000);
     cluster.writeTopology(cluster.topologyText());
-    await cluster.must(['apply', '-f', cluster.topologyFile]);
+    await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge']);
   });
 
   test('save succeeds with a warning if the state is locked and cannot record the snapshot', async () => {

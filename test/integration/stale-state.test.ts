@@ -19,7 +19,7 @@ const encryptedExportArgs = () => [path('state.sealed'), '--passphrase-file', pa
 const on = (state: string, ...args: string[]) => cluster.coordinator(args, { stateDir: path(state) });
 const edit = (from: string, to: string) =>
   cluster.writeTopology(readFileSync(cluster.topologyFile, 'utf8').replace(from, to));
-const apply = () => ['apply', '-f', cluster.topologyFile, '--yes'];
+const apply = () => ['apply', '-f', cluster.topologyFile, '--no-converge', '--yes'];
 
 beforeAll(async () => {
   cluster = await testCluster({ version: '3.5.30', healing: '{ watch: 1s }' });
@@ -62,7 +62,7 @@ test('if apply was killed after its last step, the command that status suggests 
   await expectNoProblem(cluster.stateDir);
 });
 
-test('commands refuse to plan from a stale state', async () => {
+test('in a stale state, dry runs name the refresh, and changes are refused', async () => {
   await cluster.must(['snapshot', 'save', path('snapshot.db')]);
   const commands = [
     apply(),
@@ -74,9 +74,9 @@ test('commands refuse to plan from a stale state', async () => {
     ['defrag'],
   ];
   for (const command of commands)
-    expect
-      .soft(await on('copy', ...command, '--dry-run'), command[0])
-      .toMatchObject({ code: 6, stderr: expect.stringContaining('state refresh') });
+    expect.soft((await on('copy', ...command, '--dry-run')).stderr, command[0]).toContain('state refresh');
+  expectExit(await on('copy', ...apply(), '--dry-run', '--exit-code'), 6, 'state refresh');
+  expectExit(await on('copy', 'restart', '--yes'), 6, 'state refresh');
 });
 
 test('status reports a stale state, and the printed command refreshes ports, settings and nodes', async () => {
@@ -122,7 +122,7 @@ test('after two directories have given one generation to different values, the l
   cpSync(cluster.stateDir, path('loser'), { recursive: true });
   const loserFile = path('loser.yaml');
   writeFileSync(loserFile, readFileSync(cluster.topologyFile, 'utf8').replace('hang: 45s', 'hang: 55s'));
-  const retry = ['apply', '-f', loserFile, '--yes'];
+  const retry = ['apply', '-f', loserFile, '--no-converge', '--yes'];
   const { generation } = cluster.record()!;
   // As in a race, the loser stores its generation, but no agent receives it.
   await Promise.all(cluster.nodes.map((node) => node.terminateAgent()));

@@ -98,7 +98,7 @@ test('an unreachable agent fails no command, and an import of its copy continues
 test('conflicting changes replace no copy until the operator confirms --discard-newer', async () => {
   writeFileSync(path('old/ca/notes.txt'), 'a change that cannot be merged');
   cluster.writeTopology(cluster.topologyText(undefined, '{ hang: 45s }'));
-  await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes']);
   const before = copies();
   expectPrinted(
     await on('old', 'state', 'refresh'),

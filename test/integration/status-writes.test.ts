@@ -35,11 +35,11 @@ test('status leaves the revision unchanged, and is degraded if a member serves r
   writeFileSync(stored, good.replace('etcd: {', '$& maxRequestBytes: 128,'));
   cluster.writeTopology(good.replace('etcd: {', '$& maxRequestBytes: 128, snapshotCount: 5000,'));
   expectExit(
-    await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--dry-run']),
+    await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--no-converge', '--dry-run']),
     0,
     'not tested in advance',
   );
   cluster.writeTopology(good.replace('etcd: {', '$& maxRequestBytes: 1572864,'));
-  await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes']);
   await cluster.must(['status']);
 });

@@ -27,7 +27,7 @@ const issue = (name: string) => ['certs', 'client', name, '--out', path(name)];
 const copyOn = (node: string) => join(cluster.node(node).stateDir, 'coordinator.state');
 const read = (...parts: string[]) => readFileSync(join(cluster.dir, ...parts), 'utf8');
 const converge = (file: string, ...more: string[]) => [
-  ...['apply', '-f', file, '--converge'],
+  ...['apply', '-f', file],
   ...cluster.nodes.flatMap(({ name }) => ['--host', `${name}=${name}`]),
   ...more,
 ];
@@ -142,7 +142,7 @@ describe.runIf(needs('s3'))('two operators', () => {
   test('a stolen directory can block neither rotation, and learns no new key', async () => {
     // The thief locks the copies with a key of their own, and raises the generation.
     expectPrinted(await second('backup', 'init', '--rotate', ...withKey('thief')), 0);
-    expectPrinted(await second('apply', '-f', path('second.yaml'), '--yes'), 0);
+    expectPrinted(await second('apply', '-f', path('second.yaml'), '--no-converge', '--yes'), 0);
     expectPrinted(await first(...issue('refused')), 6, 'cannot decrypt', 'newer recovery file');
     const stolen = ['ca/etcd-root-ca-key.pem', 'backup-key.json'].map((file) => read('second', file));
     expectPrinted(await first('backup', 'init', '--rotate', ...withKey('new')), 3, 'rotate-ca --stolen');

@@ -189,7 +189,7 @@ describe.runIf(needs('root'))('walDir', () => {
     const topology = parse(storedTopology());
     topology.nodes.push(spareEntry);
     cluster.writeTopology(stringify(topology));
-    await expectExit(0, 'apply', '-f', cluster.topologyFile, '--yes');
+    await expectExit(0, 'apply', '-f', cluster.topologyFile, '--no-converge', '--yes');
     await cluster.installTokens([spare.name]);
     await spare.startAgent();
     await expectExit(6, 'bootstrap', '--yes');
@@ -226,7 +226,7 @@ describe.runIf(needs('root'))('walDir', () => {
       expect(homeOf(node)).not.toBe(first);
       await etcdctl(single, node, ['put', 'key', 'kept']);
       setWalDir(join(diskOf(node), 'new'));
-      await single.must(['apply', '-f', single.topologyFile, '--yes']);
+      await single.must(['apply', '-f', single.topologyFile, '--no-converge', '--yes']);
       expect(walDirOn(node)).toBe(join(diskOf(node), 'new'));
       expect(await etcdctl(single, node, ['get', 'key'])).toContain('kept');
     } finally {
@@ -267,7 +267,7 @@ async function apply(code: number, walDirs: Readonly<Record<string, string | und
   const topology = parse(storedTopology());
   for (const node of topology.nodes) if (node.name in walDirs) node.walDir = walDirs[node.name];
   cluster.writeTopology(stringify(topology));
-  await expectExit(code, 'apply', '-f', cluster.topologyFile, '--yes');
+  await expectExit(code, 'apply', '-f', cluster.topologyFile, '--no-converge', '--yes');
 }
 
 async function expectExit(code: number, ...args: string[]): Promise<void> {

@@ -50,7 +50,7 @@ async function run(args: readonly string[], code = 0) {
 
 function apply(text: string, code = 0) {
   world.cluster.writeTopology(text);
-  return run(['apply', '-f', world.cluster.topologyFile, '--yes'], code);
+  return run(['apply', '-f', world.cluster.topologyFile, '--no-converge', '--yes'], code);
 }
 
 function received(key: string, status: string, { name }: TestNode): Promise<Message> {

@@ -144,7 +144,14 @@ export class TestCluster {
       programPaths.coordinator,
       ['--state', options.stateDir ?? this.stateDir, ...args],
       // Many tests kill an agent and wait for the command to fail.
-      { ...options, env: { ETCD_AGENT_TEST_TIMERS: 'agentDownMsMax=2000', ...options.env } },
+      {
+        ...options,
+        env: {
+          ETCD_AGENT_TEST_TIMERS: 'agentDownMsMax=2000',
+          XDG_STATE_HOME: join(this.dir, 'home'),
+          ...options.env,
+        },
+      },
     );
     void running.ended.then(({ signal }) => {
       for (const node of this.nodes)

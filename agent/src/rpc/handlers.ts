@@ -68,6 +68,7 @@ const baseHandlers: RpcHandlers<AgentMethods, RpcCallContext> = {
       version: self.version,
       now: host.clock.now().toISOString(),
       generation: spec?.generation ?? 0,
+      isRetired: spec === undefined && (await host.store.retirement()) !== undefined,
     };
   },
 

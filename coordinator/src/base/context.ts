@@ -8,11 +8,13 @@ import type { Progress } from './progress.js';
 export interface CommandContext {
   /** The resolved state directory. */
   readonly stateDir: string;
-  /** Whether `--state` or `COORDINATOR_STATE` selected the state directory. */
+  /** Whether an option or an environment variable selected the state directory. */
   readonly isStateDirExplicit: boolean;
   readonly progress: Progress;
   readonly terminal: Terminal;
   readonly cancellation: Cancellation;
+  /** Set for a dry run, unless it plans a recovery or its exit code reports the pending changes. */
+  readonly onlyWarnsIfStale?: true;
   /** Set for a recovery, which must not be refused because another state directory has made changes. */
   readonly ignoresNewerCopies?: true;
 }

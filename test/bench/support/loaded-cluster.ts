@@ -60,7 +60,7 @@ export class LoadedCluster {
   /** Replaces sections of the topology. `undefined` removes one. */
   apply(sections: Readonly<Record<string, object | undefined>>): Promise<ProgramOutcome> {
     this.writeTopology(sections);
-    return this.run('apply', '-f', this.cluster.topologyFile, '--yes');
+    return this.run('apply', '-f', this.cluster.topologyFile, '--no-converge', '--yes');
   }
 
   async roles(): Promise<{ readonly leader: TestNode; readonly follower: TestNode }> {

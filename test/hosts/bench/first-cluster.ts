@@ -1,5 +1,5 @@
 /**
- * Times the README's `apply --converge` from hosts without etcd to a healthy cluster, by phase. The floor is a script that
+ * Times the README's `apply` from hosts without etcd to a healthy cluster, by phase. The floor is a script that
  * unpacks the same archive over SSH and starts etcd, without agents, TLS or checks.
  */
 import { copyFileSync } from 'node:fs';
@@ -51,10 +51,7 @@ async function timeConverge(first: LabHost, mirror: LabMirror): Promise<(readonl
   const setUp =
     'dpkg -i etcd-coordinator_*.deb\ncoordinator template 10.0.0.1 10.0.0.2 10.0.0.3 > cluster.yaml';
   await replayShellBlock(first, mirror.adapt(setUp));
-  const { seconds, output } = await timeScript(
-    first,
-    'coordinator apply -f cluster.yaml --converge --package etcd-agent_*.deb --yes',
-  );
+  const { seconds, output } = await timeScript(first, 'coordinator apply -f cluster.yaml --yes');
   const phases = [...output.matchAll(/^(.+): done \(([\d.]+) s\)$/gm)];
   return [...phases.map(([, name, time]) => [name!, Number(time)] as const), ['Total', seconds]];
 }

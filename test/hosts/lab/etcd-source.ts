@@ -11,7 +11,7 @@ export async function setEtcdSource(lab: Lab, install: string): Promise<void> {
   const topology = join(runDir, 'cluster.yaml');
   const text = readFileSync(topology, 'utf8').replace(/^ {2}install:.*\n/m, '');
   writeFileSync(topology, text.replace(/^etcd:\n/m, `etcd:\n  install: ${install}\n`));
-  expect(await lab.coordinator(['apply', '-f', topology])).toMatchObject({ code: 0 });
+  expect(await lab.coordinator(['apply', '-f', topology, '--no-converge'])).toMatchObject({ code: 0 });
 }
 
 interface Row {

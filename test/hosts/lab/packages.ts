@@ -37,16 +37,29 @@ export async function coordinatorRpm(): Promise<string> {
   return named(await defaultBuild, /^.*\/etcd-coordinator-[^/]+-1\.x86_64\.rpm$/)[0];
 }
 
-let newer: Promise<AgentPackage> | undefined;
+let newer: Promise<string[]> | undefined;
 
-/** The same program with the version of a later commit, for upgrade tests. Uncompressed, for speed. */
-export function newerAgentPackage(): Promise<AgentPackage> {
+/** The same programs with the version of a later commit, for upgrade tests. Uncompressed, for speed. */
+function buildNewer(): Promise<string[]> {
   const { version } = JSON.parse(readFileSync(join(checkoutDir, 'package.json'), 'utf8')) as {
     version: string;
   };
   const later = `${version}+29990101000000.g00000000`;
-  newer ??= build('newer', '--version', later, '--level', '0', '--package', 'etcd-agent').then(find);
+  newer ??= build('newer', '--version', later, '--level', '0', '--package', 'etcd-coordinator');
   return newer;
+}
+
+export function newerAgentPackage(): Promise<AgentPackage> {
+  return buildNewer().then(find);
+}
+
+export async function newerCoordinatorPackages(): Promise<AgentPackage> {
+  const files = await buildNewer();
+  return {
+    version: find(files).version,
+    deb: named(files, /^.*\/etcd-coordinator_.*\.deb$/)[0],
+    rpm: named(files, /^.*\/etcd-coordinator-[^/]+\.rpm$/)[0],
+  };
 }
 
 /** Uncompressed, for speed. */

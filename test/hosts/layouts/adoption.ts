@@ -104,7 +104,7 @@ export class AdoptionFixture {
 
   async apply(change: (topology: Document) => void): Promise<CommandOutput> {
     this.edit(adoptedTopologyFile, change);
-    return this.expect(0, 'apply', '-f', adoptedTopologyFile, '--yes');
+    return this.expect(0, 'apply', '-f', adoptedTopologyFile, '--no-converge', '--yes');
   }
 
   /** Removes keys such as `etcd.plaintext` from the topology, and applies it. */

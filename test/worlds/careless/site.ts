@@ -100,7 +100,7 @@ export class TestSite {
   /** Saves the operator's file and returns the command that applies it. */
   write(topology: Topology): string[] {
     this.cluster.writeTopology(stringify(topology, { aliasDuplicateObjects: false }));
-    return ['apply', '-f', 'cluster.yaml'];
+    return ['apply', '-f', 'cluster.yaml', '--no-converge'];
   }
 
   start(args: readonly string[]): RunningProgram {

@@ -102,7 +102,7 @@ async function writeHistory(world: HealingWorld): Promise<void> {
       cluster.writeTopology(
         `${readFileSync(cluster.topologyFile, 'utf8')}snapshots: { every: 24h, minFreeBytes: 0 }\n`,
       );
-      await cluster.must(['apply', '-f', cluster.topologyFile]);
+      await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge']);
       const hasSnapshot = async () =>
         /"verified": ?\{/.test((await cluster.coordinator(['snapshot', 'list', '-o', 'json'])).stdout);
       await world.withEventsOnFailure(waitFor('a verified snapshot', hasSnapshot, 120_000, 1_000));

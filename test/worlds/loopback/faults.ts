@@ -224,5 +224,5 @@ export async function loseAddresses(
   await cluster.startAgents();
   const stored = readFileSync(cluster.topologyFile, 'utf8');
   cluster.writeTopology(cluster.topologyText() + (/^snapshots:.*\n/m.exec(stored)?.[0] ?? ''));
-  return ['apply', '-f', cluster.topologyFile];
+  return ['apply', '-f', cluster.topologyFile, '--no-converge'];
 }

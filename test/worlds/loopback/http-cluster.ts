@@ -52,7 +52,7 @@ export async function httpCluster(
   const { cluster, nodes } = world;
   const applyWords = (text: string) => {
     cluster.writeTopology(text);
-    return ['apply', '-f', cluster.topologyFile];
+    return ['apply', '-f', cluster.topologyFile, '--no-converge'];
   };
   return {
     world,

@@ -159,7 +159,7 @@ export async function injectFaultAtEachPhase(
       const others = [
         ['bootstrap', '--yes'],
         ['member', 'remove', 'etcd1', '--yes'],
-        ['apply', '-f', world.cluster.topologyFile],
+        ['apply', '-f', world.cluster.topologyFile, '--no-converge'],
       ];
       for (const other of others) {
         const refused = await world.cluster.coordinator(other);

@@ -56,7 +56,7 @@ export class UpgradeWorld {
   async select(target: EtcdVersion | EtcdArchive): Promise<void> {
     const { cluster } = this.world;
     this.writeTopology(cluster, target);
-    await cluster.must(['apply', '-f', cluster.topologyFile]);
+    await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge']);
   }
 
   upgrade(flag: '--yes' | '--dry-run'): Promise<ProgramOutcome> {

@@ -11,7 +11,7 @@ import { programPaths } from '../../support/programs.js';
 import { powerOff } from '../loopback/faults.js';
 import { GuideReplay, yes } from './guide-replay.js';
 
-const apply = 'apply -f cluster.yaml --converge';
+const apply = 'apply -f cluster.yaml';
 const agentCopy = '/var/lib/etcd-agent/coordinator.state';
 const importCopy = `state import ${agentCopy} --recovery-file recovery.txt`;
 /** The columns `USED` and `LEADER`. */
@@ -160,7 +160,7 @@ export function defineBackupGuideTests(): void {
     const copy = join(cluster.node('etcd1').stateDir, 'coordinator.state');
     await cluster.must(['state', 'import', copy, '--recovery-file', 'vault'], colleague);
     await editTopology('snapshots: { keep: 12 }');
-    await cluster.must(['apply', '-f', cluster.topologyFile, ...yes], colleague);
+    await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge', ...yes], colleague);
     await cluster.must(['certs', 'client', 'patroni'], colleague);
     const varies = [/generation: \d+ -> \d+/];
     await replay.run('coordinator-state', 'state refresh --dry-run', { varies });
@@ -195,13 +195,13 @@ export function defineBackupGuideTests(): void {
     // test/integration/lost-coordinator.test.ts, and test/hosts/lost-coordinator.test.ts over ssh.
     'adopt inspect --endpoints https://HOST:2379 --write cluster.yaml',
     'init -f cluster.yaml',
-    'install --replace-coordinator --package etcd-agent_*.deb',
+    'install --replace-coordinator',
     'adopt take',
     'adopt finish',
-    'apply -f cluster.adopted.yaml --converge',
+    'apply -f cluster.adopted.yaml',
     'certs client NAME',
     // test/hosts/lost-coordinator-host.test.ts.
-    'apply -f cluster.yaml --converge --package etcd-agent_*.deb',
+    'apply -f cluster.yaml',
     // test/integration/total-loss.test.ts.
     'state import s3:latest --recovery-file recovery.txt --credentials-file s3.ini',
   ]);

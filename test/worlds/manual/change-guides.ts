@@ -21,9 +21,8 @@ import { needs } from '../../tools/needs.js';
 import { powerOff } from '../loopback/faults.js';
 import { clusterName, confirmed, GuideReplay, yes } from './guide-replay.js';
 
-const converge = 'apply -f cluster.yaml --converge';
+const converge = 'apply -f cluster.yaml';
 /** The mock hosts already have the agent, so the tests omit this option. test/hosts/start-over.test.ts passes it. */
-const withPackage = ' --package etcd-agent_*.deb';
 /** The last two columns of the member table. */
 const raftPosition = /\d+ +\d+$/;
 /** Any member can be the leader, and the others are voters. */
@@ -110,7 +109,7 @@ function defineThreeNodeTests(): void {
     const isPlanned = async () => (await runConverge(cluster, ['--dry-run'])).stdout.includes('replace');
     await waitFor('a plan that replaces the host', isPlanned, 120_000, 1_000);
     const replaced = await runConverge(cluster, confirmed);
-    expectShown(cluster, 'replace-host', `coordinator ${converge}${withPackage}`, replaced);
+    expectShown(cluster, 'replace-host', `coordinator ${converge}`, replaced);
     await checkStatus('replace-host', 'a-host-is-new-or-was-reinstalled');
   });
 
@@ -136,7 +135,7 @@ function defineThreeNodeTests(): void {
   test('the commands of the rarer cases are accepted', async () => {
     await replay.run('nodes', converge, { section: 'change-a-nodes-address-ports-or-dns-names', more: yes });
     await replay.run('replace-host', 'token etcd1 --replace');
-    await replay.run('replace-host', 'apply -f cluster.yaml');
+    await replay.run('replace-host', 'apply -f cluster.yaml --no-converge');
     await replay.run('replace-host', 'bootstrap', { more: yes });
     await replay.run('replace-host', 'node accept-disk etcd1');
   });
@@ -152,12 +151,14 @@ function defineThreeNodeTests(): void {
 
   replay.testCoverage([
     // The tests that use `runConverge`, and those with a spare host.
-    `${converge}${withPackage}`,
+    converge,
     `${converge} --remove etcd3`,
     `${converge} --canary etcd2 --soak 1h`,
     'status --verbose',
+    // test/integration/restore-version.test.ts.
+    `${converge} --no-converge`,
     // test/integration/converge.test.ts.
-    `${converge}${withPackage} --remove etcd2`,
+    `${converge} --remove etcd2`,
     // test/integration/rolling.test.ts.
     'restart --canary etcd2 --soak 30m',
     // test/hosts/ordinary-year.test.ts.
@@ -229,7 +230,7 @@ function defineGrowthTests(): void {
   test('a node is added and removed', async () => {
     editTopology(next, 'withSpare');
     const added = await runConverge(cluster, yes, env);
-    expectShown(cluster, 'nodes', `coordinator ${converge}${withPackage}`, added);
+    expectShown(cluster, 'nodes', `coordinator ${converge}`, added);
     await checkStatus('nodes', 'add-a-node');
     editTopology(next, 'withoutSpare');
     const removed = await runConverge(cluster, ['--remove', 'etcd3', ...yes], env);
@@ -237,7 +238,7 @@ function defineGrowthTests(): void {
   });
 }
 
-/** Runs `apply --converge` with a mock ssh, which `GuideReplay.run` cannot select. */
+/** Runs `apply` with a mock ssh, which `GuideReplay.run` cannot select. */
 function runConverge(
   cluster: TestCluster,
   more: readonly string[],
@@ -246,7 +247,7 @@ function runConverge(
   const topology = readFileSync(cluster.topologyFile, 'utf8');
   const listed = cluster.nodes.filter(({ name }) => topology.includes(`name: ${name},`));
   const hosts = listed.flatMap(({ name }) => ['--host', `${name}=${name}`]);
-  return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--converge', ...hosts, ...more], {
+  return cluster.coordinator(['apply', '-f', cluster.topologyFile, ...hosts, ...more], {
     env: { ...mockSsh(cluster), ...markedOutput, ...env },
     cwd: cluster.dir,
     timeoutMs: 400_000,

@@ -52,7 +52,7 @@ export function defineRecoveryGuideTests(): void {
     for (const [key, value] of Object.entries({ ...patroniKeys, ...applicationKeys }))
       await putKey(cluster, key, value);
     cluster.writeTopology(readFileSync(cluster.topologyFile, 'utf8') + continuousBackupYaml);
-    await cluster.must(['apply', '-f', cluster.topologyFile, ...yes]);
+    await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge', ...yes]);
     await waitForTestReplays(cluster);
     const [window] = await waitForRecoveryWindows(cluster);
     placeholders.SNAPSHOT = String(window?.snapshot);
@@ -171,18 +171,17 @@ export function defineRecoveryGuideTests(): void {
     cluster.writeTopology(topology);
     // The mock hosts already have the agent, so they need no package.
     const hosts = cluster.nodes.flatMap(({ name }) => ['--host', `${name}=${name}`]);
-    const applied = await cluster.coordinator(
-      ['apply', '-f', cluster.topologyFile, '--converge', ...hosts, ...confirmed],
-      { env: { ...mockSsh(cluster), ...markedOutput }, cwd: cluster.dir, timeoutMs: 400_000 },
-    );
+    const applied = await cluster.coordinator(['apply', '-f', cluster.topologyFile, ...hosts, ...confirmed], {
+      env: { ...mockSsh(cluster), ...markedOutput },
+      cwd: cluster.dir,
+      timeoutMs: 400_000,
+    });
     expectExit(applied, 0);
     // The guide's new hosts are 10.0.0.12 and 10.0.0.13.
     const asShown = (printed: string) =>
       asOnRealHosts(cluster, printed).replace(/\b(?:10|127)\.0\.0\.([23])\b/g, '10.0.0.1$1');
     const page = new ManualPage('docs/guides/lost-quorum.md', { asShown });
-    page
-      .step('coordinator apply -f cluster.yaml --converge --package etcd-agent_*.deb')
-      .expectOutput(inTerminalOrder(applied));
+    page.step('coordinator apply -f cluster.yaml').expectOutput(inTerminalOrder(applied));
     await replay.waitUntilHealthy();
     page.step('coordinator status').expectOutput((await cluster.must(['status'])).stdout, members);
     expect(await valuesWithPrefix(cluster, '/app/pool-size')).toEqual(['40']);
@@ -192,9 +191,7 @@ export function defineRecoveryGuideTests(): void {
     // Above, without `replay.run`.
     'data log /app/',
     // test/integration/readdress.test.ts.
-    'apply -f cluster.yaml --converge',
-    // Above without the package, and test/hosts/start-over.test.ts with it.
-    'apply -f cluster.yaml --converge --package etcd-agent_*.deb',
+    'apply -f cluster.yaml',
     // test/integration/point-in-time.test.ts.
     'restore --until 10m --dry-run',
     'data restore /app/ --from NODE:NAME --until "2026-12-26 10:04"',
@@ -202,12 +199,12 @@ export function defineRecoveryGuideTests(): void {
     'state import s3:latest --recovery-file recovery.txt --credentials-file s3.ini',
     'rebuild',
     'topology > cluster.yaml',
-    'apply -f cluster.yaml',
-    'install --package etcd-agent_*.deb',
+    'apply -f cluster.yaml --no-converge',
+    'install',
     'bootstrap',
     'rebuild --recovery-file recovery.txt',
     // test/hosts/tutorial.test.ts.
-    'rebuild --recovery-file recovery.txt --credentials-file s3.ini --package etcd-agent_*.deb',
+    'rebuild --recovery-file recovery.txt --credentials-file s3.ini',
   ]);
 
   async function waitForQuorumLoss(): Promise<void> {

@@ -22,9 +22,9 @@ export function defineRoutineGuideTests(): void {
     const { cluster } = replay.world;
     const edit = replay.page('settings').step('electionTimeout').text;
     cluster.writeTopology(readFileSync(cluster.topologyFile, 'utf8').replace(/^etcd:.*\n/m, edit));
-    await replay.run('settings', 'apply -f cluster.yaml --converge', { more: yes });
-    await replay.run('manual-stages', 'apply -f cluster.yaml --dry-run');
-    await replay.run('manual-stages', 'apply -f cluster.yaml');
+    await replay.run('settings', 'apply -f cluster.yaml', { more: yes });
+    await replay.run('manual-stages', 'apply -f cluster.yaml --no-converge --dry-run');
+    await replay.run('manual-stages', 'apply -f cluster.yaml --no-converge');
     await replay.run('manual-stages', 'check');
     await replay.run('manual-stages', 'bootstrap', { more: yes });
     // The page says that this is refused after a successful bootstrap.
@@ -76,21 +76,21 @@ export function defineRoutineGuideTests(): void {
     'certs client db1 --for patroni --new-password > db1.yml',
     // test/hosts/readme.test.ts.
     'template 10.0.0.1 10.0.0.2 10.0.0.3 --name prod --for patroni > cluster.yaml',
-    'apply -f cluster.yaml --converge --package etcd-agent_*.deb --recovery-file recovery.txt',
+    'apply -f cluster.yaml',
     'snapshot save final.db --verify',
     // test/hosts/patroni-operations.test.ts.
     'restart etcd1 --reboot --dry-run',
     // test/integration/total-loss.test.ts.
     'topology > cluster.yaml',
-    'backup init --recovery-file recovery.txt',
+    'backup init',
     // test/hosts/ssh-install.test.ts.
     'init -f cluster.yaml',
-    'install --package etcd-agent_*.deb',
-    'install --manual --package FILE',
+    'install',
+    'install --manual',
     // test/integration/nospace-auth.test.ts.
     'snapshot save FILE --from NODE',
     'member replace NODE',
     // test/integration/grow.test.ts.
-    'install etcd3 --package etcd-agent_*.deb',
+    'install etcd3',
   ]);
 }

@@ -59,7 +59,11 @@ export const conditionInjectors: Readonly<
     prepare: async () => void (await cluster.must(['member', 'move-leader', cluster.nodes.at(-1)!.name])),
     inject() {
       edit(cluster, 'etcd: {', 'etcd: { snapshotCount: 5000,');
-      return killAt(cluster, ['apply', '-f', cluster.topologyFile, '--yes'], /^Restart \w+: done/);
+      return killAt(
+        cluster,
+        ['apply', '-f', cluster.topologyFile, '--no-converge', '--yes'],
+        /^Restart \w+: done/,
+      );
     },
   }),
   'interrupted-rotation': ({ cluster, on: [first] }) => ({
@@ -127,7 +131,7 @@ export const outageInjectors: Readonly<Record<OutageName, (scene: FaultContext) 
     async prepare() {
       cpSync(cluster.stateDir, staleCopyOf(cluster), { recursive: true });
       edit(cluster, 'healing: {', 'healing: { repairsPerDayMax: 9,');
-      await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+      await cluster.must(['apply', '-f', cluster.topologyFile, '--no-converge', '--yes']);
     },
     inject: async () => {},
   }),

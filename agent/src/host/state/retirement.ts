@@ -21,8 +21,7 @@ export function retirementAdvice({ by }: Pick<Retirement, 'by'>): string {
     : addAgainAdvice;
 }
 
-const addAgainAdvice =
-  'to add it again, list it in the topology and run coordinator apply -f FILE --converge';
+const addAgainAdvice = 'to add it again, list it in the topology and run coordinator apply -f FILE';
 
 export function retirementText({ at, by }: Pick<Retirement, 'at' | 'by'>): string {
   return `removed from the cluster (reported by ${by} at ${at}); etcd is stopped, and its data is kept`;

@@ -89,6 +89,6 @@ test('distinguishes a lost member spec from a pending bootstrap', () => {
 test('a retired node says that it was removed, and how to add it again', () => {
   const retirement = { at: '2026-01-01T00:00:00.000Z', by: 'the coordinator' };
   expect(statusLine({ identity, assessment: undefined, ...idle, isSpecLost: true, retirement })).toMatch(
-    /retired: removed from the cluster.*coordinator apply -f FILE --converge/,
+    /retired: removed from the cluster.*coordinator apply -f FILE$/,
   );
 });

@@ -7,7 +7,7 @@ import {
   type WaitName,
   type WaitReason,
 } from '@etcd-agent/protocol';
-import { suggestedApplyCommand, suggestedReplaceCommand } from './apply-commands.js';
+import { suggestedApplyCommand, suggestedInstallCommand } from './apply-commands.js';
 import { coordinator } from './suggested-commands.js';
 
 export interface AdviceContext {
@@ -37,7 +37,7 @@ export function waitAdvice(name: WaitName, about: AdviceContext): string {
 }
 
 export function hostReinstalledAdvice(node: string): string {
-  return `if the host was reinstalled or replaced: ${suggestedReplaceCommand()}\nwithout ssh: ${coordinator()} token ${node} --replace, enrol the host with that token, then ${coordinator()} bootstrap`;
+  return `if the host was reinstalled or replaced: ${suggestedInstallCommand()}\nwithout ssh: ${coordinator()} token ${node} --replace, enrol the host with that token, then ${coordinator()} bootstrap`;
 }
 
 export function readdressAdvice(): string {

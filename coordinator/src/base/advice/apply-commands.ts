@@ -1,52 +1,53 @@
-/**
- * Suggests commands on the operator's route: `apply --converge` for an operator who uses it, and its manual stages for
- * one who runs those.
- */
+/** Builds the `apply` commands that advice suggests. */
 
 import { shellQuote } from './shell-quote.js';
-import { coordinator } from './suggested-commands.js';
+import { coordinator, coordinatorCommand, selectedCluster } from './suggested-commands.js';
 
-/** The topology file and the options of `apply --converge`, or undefined on the manual route. */
-let converging: { readonly file: string; readonly options: readonly string[] } | undefined;
+/** The operator's topology file, and the options of the running `apply`. */
+let applied: { readonly file: string; readonly options: readonly string[] } | undefined;
 
-/** Selects the route before anything is printed. Pass undefined for the manual route. */
-export function setConvergeFile(file: string | undefined, options: readonly string[] = []): void {
-  converging = file === undefined ? undefined : { file, options };
+/** Call this before anything is printed. */
+export function setAppliedFile(file: string | undefined, options: readonly string[] = []): void {
+  applied = file === undefined ? undefined : { file, options };
 }
 
-/** Returns the command that applies the topology file. `placeholder` names the file on the manual route. */
-export function suggestedApplyCommand(placeholder = 'FILE'): string {
-  if (converging === undefined) return `${coordinator()} apply -f ${placeholder}`;
-  const { file, options } = converging;
-  return `${coordinator()} apply -f ${[file, '--converge', ...options].map(shellQuote).join(' ')}`;
+export function applyCommand(file: string, ...options: readonly string[]): string {
+  return coordinatorCommand(`apply -f ${[file, ...options].map(shellQuote).join(' ')}`);
+}
+
+/** Returns the command that applies the operator's topology file, or `fallback` if that is unknown. */
+export function suggestedApplyCommand(fallback = 'FILE'): string {
+  return applyCommand(applied?.file ?? fallback, ...(applied?.options ?? []));
+}
+
+/** Returns a file to which the topology can be saved without overwriting another cluster's. */
+export function suggestedTopologyFile(): string {
+  return applied?.file ?? `${selectedCluster() ?? 'cluster'}.yaml`;
+}
+
+export function printTopologyCommand(): string {
+  return `${coordinator()} topology > ${shellQuote(suggestedTopologyFile())}`;
 }
 
 /**
- * Returns the command that sends the stored topology again, on either route. The operator's last file may be older, and
- * would revert another administrator's change.
+ * Returns the command that only sends the stored topology again. The operator's last file may be older, and would revert
+ * another administrator's change.
  */
 export function resendTopologyCommand(storedFile = 'CURRENT_FILE'): string {
-  return `${coordinator()} apply -f ${shellQuote(storedFile)}`;
+  return applyCommand(storedFile, '--no-converge');
 }
 
-/** Returns the command that runs a stage. Use it only if `apply --converge` would select that stage too. */
-export function suggestedStageCommand(stage: string): string {
-  return manualOrConvergeAdvice(`${coordinator()} ${stage}`);
+/** Like `suggestedApplyCommand`, for a change that installs or upgrades an agent. */
+export function suggestedInstallCommand(): string {
+  const command = suggestedApplyCommand();
+  return applied?.options.includes('--package') ? command : withPackageOption(command);
 }
 
-/** Like `suggestedStageCommand`, for manual advice that has several steps. */
-export function manualOrConvergeAdvice(manual: string): string {
-  return converging === undefined ? manual : suggestedApplyCommand();
+/** Returns the agent package that the coordinator's own package contains. Its launcher sets the variable. */
+export function carriedPackage(): string | undefined {
+  return process.env.COORDINATOR_AGENT_PACKAGE || undefined;
 }
 
-/** Returns the command that installs a new host and replaces the lost one's member, on either route. */
-export function suggestedReplaceCommand(): string {
-  const command =
-    converging === undefined ? `${coordinator()} apply -f FILE --converge` : suggestedApplyCommand();
-  return converging?.options.includes('--package') ? command : `${command} --package etcd-agent_*.deb`;
-}
-
-/** Returns the command that upgrades the agents, with a placeholder for the package files. */
-export function suggestedAgentUpgradeCommand(): string {
-  return `${suggestedStageCommand('install')} --package FILES`;
+export function withPackageOption(command: string): string {
+  return carriedPackage() === undefined ? `${command} --package etcd-agent_*.deb` : command;
 }

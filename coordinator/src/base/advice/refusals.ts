@@ -9,7 +9,7 @@
 import { recommendedVersion } from '@etcd-agent/etcd';
 import { moveDataAsideCommand } from '@etcd-agent/protocol';
 import { type AdviceContext, hostReinstalledAdvice } from './advice.js';
-import { suggestedApplyCommand, suggestedStageCommand } from './apply-commands.js';
+import { suggestedApplyCommand } from './apply-commands.js';
 import { doubleQuotaCommand } from './double-quota.js';
 import { rerunAdvice } from './retry.js';
 import { shellQuote } from './shell-quote.js';
@@ -36,7 +36,7 @@ export const refusalAdvice = {
   finishAdoption: () => ({
     next: `${coordinator()} adopt finish   # after this, adopt undo is no longer possible`,
   }),
-  noRecoveryFile: () => ({ next: `${suggestedStageCommand('backup init')} --recovery-file recovery.txt` }),
+  noRecoveryFile: () => ({ next: `${coordinator()} backup init` }),
   enableAgentCopies: () => ({
     next: `${coordinator()} backup init --recovery-file FILE   # with the existing recovery file; the agents then keep a copy`,
   }),
@@ -58,7 +58,7 @@ export const refusalAdvice = {
   }),
   resetInProgress: () => ({ next: `${coordinator()} bootstrap --reset; then rerun this command` }),
   unknownCluster: () => ({
-    next: 'check the node addresses, and that --state DIR (or COORDINATOR_STATE) names the right state directory',
+    next: 'check the node addresses, and that -f, --cluster or --state selects the right cluster',
   }),
   advanceRotation: ({ action }: { readonly action: 'rotate' | 'finish' | 'abort' }) => ({
     next:
@@ -184,6 +184,9 @@ export const refusalAdvice = {
   stateStale: () => ({
     cause: 'the cluster was changed from another copy of this state directory',
     next: `${coordinator()} state refresh`,
+  }),
+  clusterMoved: () => ({
+    next: `${coordinator()} state refresh -f FILE   # with the topology file that has the current hosts`,
   }),
   otherState: () => ({
     next: `use the state directory that manages this cluster, or ${importStateAdvice}\n${noStateExportAdvice}`,

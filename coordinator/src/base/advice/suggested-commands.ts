@@ -1,7 +1,7 @@
 /**
  * Builds the prefix for commands that are suggested to the user, as in `${coordinator()} explain ${node}`. The prefix
- * includes the user's `--state` option, so a pasted command targets the same cluster. A test fails if a suggested
- * command lacks the prefix.
+ * includes `--state` or `--cluster` if necessary, so a pasted command targets the same cluster. A test fails if a
+ * suggested command lacks the prefix.
  */
 import { shellQuote } from './shell-quote.js';
 import { coordinatorExecutable } from './user-shell.js';
@@ -9,12 +9,24 @@ import { coordinatorExecutable } from './user-shell.js';
 /** The `--state` value exactly as typed, or undefined if the option was not given. */
 let stateFlag: string | undefined;
 
+/** The cluster's name, if a command without `--cluster` could mean another one. */
+let clusterFlag: string | undefined;
+
 /** Arguments of the running command, excluding the program name. */
 let commandArgs: readonly string[] = [];
 
 /** Records the `--state` value to include in suggested commands. Call this once, before printing anything. */
 export function setStateFlag(flag: string | undefined): void {
   stateFlag = flag;
+}
+
+export function setClusterFlag(name: string | undefined): void {
+  clusterFlag = name;
+}
+
+/** Returns undefined unless the cluster must be distinguished from others on this host. */
+export function selectedCluster(): string | undefined {
+  return clusterFlag;
 }
 
 /** Records the process arguments so that `rerunCommand` can repeat them. Call this once at startup. */
@@ -67,16 +79,16 @@ function argsWith(typed: string, resolved: string, words = commandArgs): string[
   const at = words.findIndex((word, index) => {
     const previous = words[index - 1] ?? '';
     if (isOption) return word === `--from=${typed}` || (word === typed && previous === '--from');
-    return word === typed && !/^--(state|confirm|on|\w+-file)$/.test(previous);
+    return word === typed && !/^--(state|cluster|confirm|on|\w+-file)$/.test(previous);
   });
   return words.map((word, index) => (index === at ? word.slice(0, -typed.length) + resolved : word));
 }
 
 /**
- * Options that `rerunCommand` omits when it repeats the user's command line. `--state` and `--dry-run` are added back
- * at fixed positions, and callers add the others as needed.
+ * Options that `rerunCommand` omits when it repeats the user's command line. `--state`, `--cluster` and `--dry-run` are
+ * added back at fixed positions, and callers add the others as needed.
  */
-const omittedOptions = /^(--state=.*|--confirm=.*|--dry-run|--yes|-y)$/s;
+const omittedOptions = /^(--(state|cluster|confirm)(=.*)?|--dry-run|--yes|-y)$/s;
 
 /**
  * Returns the current command line with the arguments in `more` appended. The user's options are preserved, because
@@ -101,22 +113,30 @@ function commandOf(words: readonly string[], more: readonly string[], keepsDryRu
   const end = words.includes('--') ? words.indexOf('--') : words.length;
   const options = words
     .slice(0, end)
-    .filter((word, at, all) => !['--state', '--confirm'].some((name) => [word, all[at - 1]].includes(name)))
-    .filter((word) => !omittedOptions.test(word));
+    .filter(
+      (word, at, all) => !omittedOptions.test(word) && !/^--(state|cluster|confirm)$/.test(all[at - 1] ?? ''),
+    );
   const isDryRun = keepsDryRun && words.slice(0, end).includes('--dry-run');
   const added = isDryRun && !more.includes('--dry-run') ? [...more, '--dry-run'] : more;
   const rest = words.slice(end);
-  return [coordinator(), ...options.map(shellQuote), ...added, ...rest.map(shellQuote)].join(' ');
+  return coordinatorCommand([...options.map(shellQuote), ...added, ...rest.map(shellQuote)].join(' '));
 }
 
 /**
- * Returns the prefix for suggested commands: `coordinator` or `coordinator --state DIR`. When running from a source
- * checkout, the path to the executable replaces `coordinator`.
+ * Returns the prefix for suggested commands: `coordinator`, with `--state DIR` or `--cluster NAME` if necessary. When
+ * running from a source checkout, the path to the executable replaces `coordinator`.
  */
 export function coordinator(): string {
-  return stateFlag === undefined
+  if (stateFlag !== undefined) return `${coordinatorExecutable} --state ${shellQuote(stateFlag)}`;
+  return clusterFlag === undefined
     ? coordinatorExecutable
-    : `${coordinatorExecutable} --state ${shellQuote(stateFlag)}`;
+    : `${coordinatorExecutable} --cluster ${clusterFlag}`;
+}
+
+/** Puts the prefix before quoted arguments. A topology file selects its cluster itself, unless it is a placeholder. */
+export function coordinatorCommand(args: string): string {
+  const isSelectedByFile = stateFlag === undefined && /^apply -f (?![A-Z_]*FILE\b)/.test(args);
+  return `${isSelectedByFile ? coordinatorExecutable : coordinator()} ${args}`.trimEnd();
 }
 
 /**
@@ -139,8 +159,9 @@ export function setCommandsUsingState(names: readonly string[]): void {
 
 /** Strips `--state` before a command is stored, because another user may reach the state directory by a different path. */
 export function stripStateFlag(command: string): string {
-  const start = `${coordinator()} `;
-  return command.startsWith(start) ? `coordinator ${command.slice(start.length)}` : command;
+  for (const start of [`${coordinator()} `, `${coordinatorExecutable} `])
+    if (command.startsWith(start)) return `coordinator ${command.slice(start.length)}`;
+  return command;
 }
 
 /**
@@ -148,5 +169,5 @@ export function stripStateFlag(command: string): string {
  * user data.
  */
 export function formatStoredCommand(command: string): string {
-  return command.replace(/^coordinator(?= )/, coordinator);
+  return command.replace(/^coordinator (.*)$/s, (_, args: string) => coordinatorCommand(args));
 }

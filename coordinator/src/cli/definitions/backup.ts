@@ -166,18 +166,15 @@ It exits with code 3 if the result is incomplete.`,
     options: {
       recoveryFile: stringOption(
         '--recovery-file <file>',
-        'file to create outside the state directory, or the existing file',
-      ).required(),
+        'file to create (default: in a private directory beside the default state), or the existing file',
+      ),
       file: stringOption('-f, --file <file>', 'topology file with snapshots.s3, if that is not applied yet'),
       rotate: flagOption(
         '--rotate',
         'replace the key; existing backups still need the previous recovery file',
       ),
     },
-    examples: [
-      'backup init --recovery-file prod.recovery',
-      'backup init --rotate --recovery-file prod-2.recovery',
-    ],
+    examples: ['backup init', 'backup init --rotate --recovery-file prod-2.recovery'],
   }),
   'backup state': defineSubcommand({
     summary: 'back up the state directory now; commands that change it do this automatically',
@@ -296,6 +293,7 @@ the same command again. To roll back, run coordinator restore undo.`,
   'state import': defineSubcommand({
     summary:
       "import an export, an agent's copy, or the backup s3:latest or s3:NAME into a new or outdated state directory",
+    createsState: true,
     skipsStateBackup: true,
     options: {
       file: positionalArgument('<file>'),

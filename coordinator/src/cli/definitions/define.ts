@@ -2,8 +2,7 @@
 import type { Command } from 'commander';
 import type { CliParameter } from './parameters.js';
 
-/** The advice of a command in this group continues with the other manual stages. */
-export const manualStagesHelpGroup = 'Manual stages of apply --converge';
+export const manualStagesHelpGroup = 'Manual stages of apply';
 
 type HelpGroup =
   | 'Set up'
@@ -42,6 +41,8 @@ export interface CommandDefinition<Options> {
   handlesSignals?(options: NoInfer<Options>): boolean;
   /** The message after an interruption. By default, it advises running the command again. */
   interruptMessage?(): string;
+  /** Set if the command can create the state directory of a cluster that this host does not know yet. */
+  readonly createsState?: true;
   /** Set if the command can resume or undo an operation that stops every member. */
   readonly resumesOutage?: true;
   /** Set if the command restores service or data. It then catches up with other state directories instead of refusing. */

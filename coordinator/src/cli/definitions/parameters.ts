@@ -130,6 +130,24 @@ export function requiresFlag<Value>(name: string, parameter: CliParameter<Value>
   };
 }
 
+/** Makes an option a usage error together with `--no-${name}`, for any of the names. */
+export function excludedByFlags<Value>(
+  names: readonly string[],
+  parameter: CliParameter<Value>,
+): CliParameter<Value> {
+  return {
+    declares: parameter.declares,
+    read(parsedOption) {
+      const value = parameter.read(parsedOption);
+      const [given] = givenOptions(parameter, parsedOption);
+      const name = names.find((each) => parsedOption.getOptionValue(each) === false);
+      if (given !== undefined && name !== undefined && value !== false)
+        parsedOption.error(`error: option '${given.flags}' cannot be used with option '--no-${name}'`);
+      return value;
+    },
+  };
+}
+
 /** Declares nothing. The value lists those of the options that are on the command line, such as `--recovery-file`. */
 export function givenOptionNames(
   ...parameters: readonly CliParameter<unknown>[]

@@ -135,6 +135,7 @@ export const repairCommands = {
   rebuild: defineCommand({
     group: 'Repair',
     summary: 'restore a completely lost cluster on new hosts from its S3 backups',
+    createsState: true,
     isRecovery: true,
     resumesOutage: true,
     options: {
@@ -149,7 +150,7 @@ export const repairCommands = {
 With --recovery-file, this installs the agents and restores the newest data. To resume, run the same command again.
 With no options other than --dry-run, --yes and --confirm, it only forgets the lost hosts and prints the remaining steps.`,
     examples: [
-      'rebuild --recovery-file recovery.txt --credentials-file s3.ini --package FILE',
+      'rebuild --recovery-file recovery.txt --credentials-file s3.ini',
       'rebuild --yes --confirm prod',
     ],
   }),

@@ -2,11 +2,11 @@
 import { defineCommand, defineParentCommand, defineSubcommand, manualStagesHelpGroup } from './define.js';
 import {
   type CliParameter,
+  excludedByFlags,
   flagOption,
   listOption,
   parsedOption,
   positionalArgument,
-  requiresFlag,
   stringOption,
 } from './parameters.js';
 import {
@@ -25,7 +25,7 @@ import {
 const tokenMsDefault = 24 * 60 * 60 * 1000;
 
 export const packageOptionHelp =
-  'etcd-agent .deb or .rpm file; if several are given, each host gets the newest one that fits';
+  "etcd-agent .deb or .rpm file, for hosts that the agent in the coordinator's package does not fit";
 
 export function sshOptions(
   wrap: <Value>(option: CliParameter<Value>) => CliParameter<Value> = (option) => option,
@@ -42,6 +42,10 @@ export function sshOptions(
       parsedOption('--parallel <n>', 'number of hosts to set up in parallel', hostCount).default(10),
     ),
   };
+}
+
+function whileConverging<Value>(option: CliParameter<Value>): CliParameter<Value> {
+  return excludedByFlags(['converge', 'restart'], option);
 }
 
 export const setupCommands = {
@@ -74,6 +78,7 @@ Without addresses, the command prints an annotated example to edit.`,
     group: manualStagesHelpGroup,
     summary: 'create the CAs and the state directory from a topology file',
     options: { file: stringOption('-f, --file <file>', 'topology file').required() },
+    createsState: true,
     examples: ['init -f cluster.yaml', '--state ./state init -f cluster.yaml'],
   }),
   install: defineCommand({
@@ -98,7 +103,7 @@ To install without ssh, copy the package to each host and run as root:
   apt-get install -y ./etcd-agent_*.deb       (or dnf install -y --disablerepo='*' ./etcd-agent-*.rpm)
   etcd-agent enrol --token-file -             (paste the output of coordinator token NODE, then press Enter and Ctrl-D)
   systemctl enable --now etcd-agent`,
-    examples: ['install --package ./etcd-agent_*_amd64.deb', 'install --repo --user ops etcd2'],
+    examples: ['install', 'install --repo --user ops etcd2'],
   }),
   token: defineCommand({
     group: manualStagesHelpGroup,
@@ -157,15 +162,16 @@ To install without ssh, copy the package to each host and run as root:
   }),
   apply: defineCommand({
     group: 'Set up',
-    summary: 'create or change the cluster to match a topology file; without --converge, only reconfigure it',
+    summary: 'create or change the cluster to match a topology file',
+    createsState: true,
     resumesOutage: true,
     options: {
-      file: stringOption('-f, --file <file>', 'edited topology file').required(),
+      file: stringOption('-f, --file <file>', 'topology file, which also selects the cluster').required(),
       dryRun: dryRunFlag('print the differences without making changes'),
       exitCode: flagOption('--exit-code', 'with --dry-run, exit with code 8 if changes are pending'),
       noRestart: flagOption(
         '--no-restart',
-        'update the settings now and restart later with coordinator restart --pending',
+        'like --no-converge, and restart later with coordinator restart --pending',
       ),
       ...canaryOptions('restart'),
       remove: listOption(
@@ -178,27 +184,26 @@ To install without ssh, copy the package to each host and run as root:
         '--confirm <name>',
         'cluster name; required with --yes to replace a lost host, or to change addresses without a quorum',
       ),
-      converge: flagOption(
-        '--converge',
-        'also create the cluster, install agents, add nodes and upgrade etcd as needed, under one plan',
-        { conflicts: ['restart'] },
+      converge: excludedByFlags(
+        ['restart'],
+        flagOption('--converge', 'run every necessary stage under one plan (the default)'),
       ),
-      packages: requiresFlag('converge', listOption('--package <files...>', packageOptionHelp)),
-      recoveryFile: requiresFlag(
-        'converge',
+      noConverge: flagOption(
+        '--no-converge',
+        'only store the topology and reconfigure the members, as one of the manual stages',
+      ),
+      packages: whileConverging(listOption('--package <files...>', packageOptionHelp)),
+      recoveryFile: whileConverging(
         stringOption(
           '--recovery-file <file>',
-          'where to write the key to the backups on the agents and in S3; an existing key is kept',
+          'write the key to the backups here instead of the default place; an existing key is kept',
         ),
       ),
-      ...sshOptions((option) => requiresFlag('converge', option)),
+      ...sshOptions(whileConverging),
     },
-    examples: [
-      'apply -f cluster.yaml --converge --package FILE',
-      'apply -f cluster.yaml --converge --dry-run',
-    ],
-    // `--converge` renews them itself, because its result reports whether anything changed.
-    renewsCertificates: (options) => !options.dryRun && !options.converge,
+    examples: ['apply -f cluster.yaml', 'apply -f cluster.yaml --dry-run'],
+    // A converging run renews them itself, because its result reports whether anything changed.
+    renewsCertificates: (options) => !options.dryRun && (options.noConverge || options.noRestart),
   }),
   destroy: defineCommand({
     group: 'Set up',

@@ -47,7 +47,7 @@ export const disconnectClientsFlag = flagOption(
   '--disconnect-clients',
   'continue even if an application may lose etcd, or Patroni may demote its primary',
 );
-export const confirmOption = stringOption('--confirm <name>', 'cluster name; required with --yes');
+export const confirmOption = stringOption('--confirm <name>', 'cluster name, to confirm without a prompt');
 export const yesWithConfirmFlag = flagOption('-y, --yes', 'skip the confirmation prompt; requires --confirm');
 
 export const timeoutOption = (help: string, defaultMs: number) =>

@@ -9,7 +9,7 @@ import {
   type Problem,
   utcText,
 } from '@etcd-agent/protocol';
-import { suggestedReplaceCommand } from '../../base/advice/apply-commands.js';
+import { suggestedInstallCommand } from '../../base/advice/apply-commands.js';
 import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { ageText } from '../../base/durations.js';
@@ -141,7 +141,7 @@ function plannedWork(node: string, status: HealStatus | undefined, diagnosis: Di
   if (diagnosis.record?.unwanted.includes(node))
     return [
       `no action: an operator removed this node from the cluster; to re-add the node: ${coordinator()} member replace ${node}`,
-      `if its host is lost: ${suggestedReplaceCommand()}`,
+      `if its host is lost: ${suggestedInstallCommand()}`,
     ];
   return problemsAffecting(node, diagnosis).length === 0 ? ['no action needed'] : [];
 }

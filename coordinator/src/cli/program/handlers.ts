@@ -22,8 +22,8 @@ export const commandHandlers: {
   check: async () => (await import('../commands/setup/check.js')).checkHandler,
   bootstrap: async () => (await import('../commands/setup/bootstrap.js')).bootstrapHandler,
   topology: async () => (await import('../commands/setup/topology.js')).topologyHandler,
-  apply: async ({ converge }) =>
-    converge
+  apply: async ({ noConverge, noRestart }) =>
+    !noConverge && !noRestart
       ? (await import('../commands/change/converge.js')).convergeHandler
       : (await import('../commands/change/apply.js')).applyHandler,
   destroy: async () => (await import('../commands/setup/destroy.js')).destroyHandler,

@@ -8,7 +8,7 @@ const columns = 80;
 const commonCommands = {
   playground: 'try a real cluster on this machine: playground up',
   template: 'print a cluster.yaml for your hosts',
-  apply: 'create or change a cluster: apply -f cluster.yaml --converge',
+  apply: 'create or change a cluster: apply -f cluster.yaml',
   status: 'show cluster health and what needs attention',
   explain: "explain a node's state and suggest next steps",
   env: 'print environment variables for etcdctl',
@@ -20,7 +20,7 @@ const commonCommands = {
 
 export function shortHelp(): string {
   const others = Object.keys(definitions).filter((name) => !name.includes(' ') && !(name in commonCommands));
-  return `Usage: coordinator [--state DIR] [-o FORMAT] [--version] COMMAND [options]
+  return `Usage: coordinator [--cluster NAME | --state DIR] [-o FORMAT] COMMAND [options]
 
 Everyday commands:
 ${rows(Object.entries(commonCommands))}

@@ -22,6 +22,10 @@ export const program = new Command('coordinator')
     '--state <dir>',
     'state directory (env: COORDINATOR_STATE; default for root: /var/lib/etcd-coordinator)',
   )
+  .option(
+    '--cluster <name>',
+    'one of the clusters of this host (env: COORDINATOR_CLUSTER; default: the first)',
+  )
   .addOption(new Option('-o, --output <format>', 'output format').choices(outputFormats).default('table'))
   .configureHelp({ optionDescription: (option) => new Help().optionDescription(withTypedDefault(option)) })
   .showHelpAfterError('(run coordinator --help for usage)')

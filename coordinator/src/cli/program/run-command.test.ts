@@ -4,7 +4,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { setCommandArgs, setStateFlag } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import * as stateDirectory from '../../store/state/state-dir.js';
+import * as selection from '../../store/state/select-cluster.js';
 import { commandHandlers } from './handlers.js';
 import { program } from './program.js';
 
@@ -35,9 +35,11 @@ it.each([
   ['apply -f c', { file: 'c', noRestart: false, remove: [], packages: [], parallel: 10 }],
   ['apply -f c --no-restart --remove a b', { noRestart: true, remove: ['a', 'b'] }],
   [
-    'apply -f c --converge --package a b --host x --host y --parallel 0',
+    'apply -f c --package a b --host x --host y --parallel 0',
     { packages: ['a', 'b'], hosts: ['x', 'y'], parallel: 1 },
   ],
+  ['apply -f c --no-converge --converge --user u', { noConverge: false, user: 'u' }],
+  ['apply -f c --converge --no-converge', { noConverge: true }],
   ['certs client app', { name: 'app', cn: false, noCn: false }],
   ['certs client app --cn --no-cn', { cn: false, noCn: true }],
   ['certs rotate-ca peer --finish', { authorities: ['peer'], finish: true, abort: false }],
@@ -58,7 +60,7 @@ it.each([
 });
 
 it('a command that needs no state directory succeeds if the default path cannot be resolved', async () => {
-  const resolvePath = vi.spyOn(stateDirectory, 'stateDirPath').mockImplementation(() => {
+  const resolvePath = vi.spyOn(selection, 'selectCluster').mockImplementation(() => {
     throw new Error('the user has no home directory');
   });
   expect(await optionsOf('playground status')).toBeDefined();

@@ -4,8 +4,9 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { exitNow } from '@etcd-agent/platform/exit';
 import type { Command } from 'commander';
-import { setConvergeFile } from '../../base/advice/apply-commands.js';
+import { setAppliedFile } from '../../base/advice/apply-commands.js';
 import { rerunToResumeAdvice } from '../../base/advice/retry.js';
+import { setClusterFlag } from '../../base/advice/suggested-commands.js';
 import { warning } from '../../base/advice/warning.js';
 import { Cancellation } from '../../base/cancellation.js';
 import { endCommand, interruptCommand } from '../../base/command-end.js';
@@ -13,7 +14,8 @@ import type { CommandContext } from '../../base/context.js';
 import { exitCodes, Failure } from '../../base/failure.js';
 import { setNoticeListener, showNotice } from '../../base/notices.js';
 import { removeTemporaryDirectories } from '../../base/temporary-directories.js';
-import { type CommandDefinition, manualStagesHelpGroup, readOptions } from '../definitions/define.js';
+import type { ClusterChoice } from '../../store/state/select-cluster.js';
+import { type CommandDefinition, readOptions } from '../definitions/define.js';
 import { type CliOptions, type CommandName, definitions } from '../definitions/index.js';
 import { outputFormatOption } from '../definitions/shared-options.js';
 import { commandHandlers } from './handlers.js';
@@ -39,12 +41,16 @@ export async function runCommand<Name extends CommandName>(name: Name, parsed: C
   let context: Context | undefined;
   try {
     const handler = await commandHandlers[name](options);
-    const isManualStage = 'group' in definition && definition.group === manualStagesHelpGroup;
+    const { state, cluster } = parsed.optsWithGlobals<ClusterChoice>();
+    const file = parsed.options.some(({ flags }) => flags.startsWith('-f, --file'))
+      ? parsed.getOptionValue('file')
+      : undefined;
     context = await createContext(
-      parsed.optsWithGlobals<{ state?: string }>().state,
+      { state, cluster, file, createsState: definition.createsState },
       cancellation,
-      isManualStage,
     );
+    if (isDryRun(options) && !definition.isRecovery && !parsed.getOptionValue('exitCode'))
+      Object.assign(context, { onlyWarnsIfStale: true });
     if (definition.resumesOutage) {
       const { findEarlierOutage } = await import(
         '../../operations/recovery/from-snapshot/pipeline/stopped-operation.js'
@@ -130,21 +136,17 @@ function exitOnSignals(
   }
 }
 
-async function createContext(
-  stateFlag: string | undefined,
-  cancellation: Cancellation,
-  isManualStage: boolean,
-): Promise<Context> {
+async function createContext(choice: ClusterChoice, cancellation: Cancellation): Promise<Context> {
   const [
-    { explicitStateDir, stateDirPath },
+    { describesOtherCluster, selectCluster },
     { returnStateToOwners },
-    { readConvergeFile },
+    { readAppliedFile },
     { createProgressReporter, printNotice },
     { processTerminal },
   ] = await Promise.all([
-    import('../../store/state/state-dir.js'),
+    import('../../store/state/select-cluster.js'),
     import('../../store/state/state-owner.js'),
-    import('../../store/state/converge-file.js'),
+    import('../../store/state/applied-file.js'),
     import('../output/progress.js'),
     import('../output/terminal.js'),
   ]);
@@ -159,15 +161,20 @@ async function createContext(
     // Resolved on first use, so that a command without a state directory also works for a user without a home directory.
     get stateDir() {
       if (stateDir === undefined) {
-        stateDir = stateDirPath(stateFlag);
-        if (!isManualStage) setConvergeFile(readConvergeFile(stateDir));
+        const { name, ...selected } = selectCluster(choice);
+        stateDir = selected.stateDir;
+        setClusterFlag(name);
+        const file = readAppliedFile(stateDir);
+        setAppliedFile(file && name && describesOtherCluster(file, name) ? undefined : file);
       }
       return stateDir;
     },
     get usedStateDir() {
       return stateDir !== undefined;
     },
-    isStateDirExplicit: explicitStateDir(stateFlag) !== undefined,
+    isStateDirExplicit: Boolean(
+      (choice.state ?? process.env.COORDINATOR_STATE) || (choice.cluster ?? process.env.COORDINATOR_CLUSTER),
+    ),
     progress: createProgressReporter(),
     terminal: processTerminal(),
     cancellation,

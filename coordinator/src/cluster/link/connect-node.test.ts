@@ -194,7 +194,7 @@ it('refuses an agent before 0.6.0 with the command that upgrades it', async () =
     parts: {
       exit: 'refused',
       what: expect.stringMatching(/^etcd-agent 0\.5\.0\S+ on n0 is too old/),
-      next: expect.stringContaining('install n0 --package FILES'),
+      next: expect.stringContaining('install n0 --package etcd-agent_*.deb'),
     },
   });
 });

@@ -6,7 +6,8 @@
 
 import { DialError } from '@etcd-agent/platform';
 import { Fault, LinkError, replaceCoordinatorOption } from '@etcd-agent/protocol';
-import { manualOrConvergeAdvice, suggestedStageCommand } from '../../base/advice/apply-commands.js';
+import { suggestedInstallCommand } from '../../base/advice/apply-commands.js';
+import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 import type { LinkCredentials } from '../../store/ca/authority.js';
 import type { StateDir } from '../../store/state/state-dir.js';
@@ -143,7 +144,7 @@ function notEnrolled(nodeAddress: NodeAddress, tokenOut: boolean): Failure {
       : `${nodeAddress.name} is not enrolled`,
     where: [`${nodeAddress.address} port ${nodeAddress.agentPort}`],
     ...(tokenOut
-      ? { next: `${suggestedStageCommand('bootstrap')}   # enrols the node` }
-      : { next: manualOrConvergeAdvice(newIdentityAdvice(nodeAddress.name)) }),
+      ? { next: `${coordinator()} bootstrap   # enrols the node` }
+      : { next: `${suggestedInstallCommand()}\nwithout ssh: ${newIdentityAdvice(nodeAddress.name)}` }),
   });
 }

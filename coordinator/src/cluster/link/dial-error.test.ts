@@ -14,7 +14,7 @@ it('an agent that rejects an unknown parameter gets upgrade advice', () => {
   );
   expect(parts).toMatchObject({
     cause: expect.stringContaining('may be older'),
-    next: expect.stringContaining('coordinator install n0 --package FILE'),
+    next: expect.stringContaining('coordinator apply -f FILE'),
   });
 });
 

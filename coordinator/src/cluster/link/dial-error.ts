@@ -3,7 +3,7 @@
 import { DialError } from '@etcd-agent/platform';
 import { Fault, LinkError, previousRelease } from '@etcd-agent/protocol';
 import { checkMtuAdvice } from '../../base/advice/advice.js';
-import { suggestedStageCommand } from '../../base/advice/apply-commands.js';
+import { suggestedInstallCommand, withPackageOption } from '../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { rerunAdvice, rerunToResumeAdvice } from '../../base/advice/retry.js';
 import { addStateFlag, coordinator } from '../../base/advice/suggested-commands.js';
@@ -44,9 +44,9 @@ export class AgentTooOldFailure extends Failure {
   }
 }
 
-/** `apply --converge` cannot upgrade such agents, because it needs them to plan. */
+/** `apply` cannot upgrade such agents, because it needs them to plan. */
 export function upgradeOldAgentsCommand(nodes: readonly string[]): string {
-  return `${coordinator()} install ${nodes.join(' ')} --package FILES   # etcd keeps running`;
+  return `${withPackageOption(`${coordinator()} install ${nodes.join(' ')}`)}   # etcd keeps running`;
 }
 
 /** Converts an error to a Failure that includes the node's name and address, the likely cause and the next step. */
@@ -83,7 +83,7 @@ function failureDetails(nodeAddress: NodeAddress, error: unknown): FailureDetail
       error.kind === 'invalidParams'
         ? {
             cause: "the node's agent may be older than this coordinator",
-            next: `to upgrade the agent: ${suggestedStageCommand(`install ${nodeAddress.name}`)} --package FILE`,
+            next: `to upgrade the agent: ${suggestedInstallCommand()}`,
           }
         : {};
     return {

@@ -4,6 +4,7 @@ import { type LinkCredentials, readLinkCredentials } from '../../store/ca/author
 import { type ClusterRecord, clusterRecordSchema } from '../../store/state/records.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import { type NodeAddress, nodeAddressesOf } from '../../store/topology/node-addresses.js';
+import type { ParsedTopology } from '../../store/topology/read.js';
 import { parseTopology, type Topology } from '../../store/topology/read.js';
 import type { connectToNodes } from '../link/connect.js';
 import type { MemberClientFactory } from '../members/probe-members.js';
@@ -44,9 +45,14 @@ export async function readCluster(state: StateDir): Promise<Cluster> {
 
 /** Parses the stored topology. If it references other files, the copies in the state directory are used. */
 export async function parseStoredTopology(state: StateDir, text: string): Promise<Topology> {
+  return (await parseWithStoredFiles(state, text)).topology;
+}
+
+/** Parses a topology whose cfssl files and CA certificates are the state directory's copies. */
+export async function parseWithStoredFiles(state: StateDir, text: string): Promise<ParsedTopology> {
   const named = new Map<string, string>();
   for (const name of await state.names('cfssl')) named.set(name, (await state.text('cfssl', name)) ?? '');
-  const { topology } = parseTopology(text, state.file('cluster.yaml'), (name) => {
+  return parseTopology(text, state.file('cluster.yaml'), (name) => {
     const found = named.get(storedCfsslFileName(name));
     if (found !== undefined) return found;
     throw new Failure({
@@ -55,7 +61,6 @@ export async function parseStoredTopology(state: StateDir, text: string): Promis
       ...refusalAdvice.stateFileUnusable(),
     });
   });
-  return topology;
 }
 
 /** Converts the path of a cfssl file to a safe file name, to prevent path traversal. */

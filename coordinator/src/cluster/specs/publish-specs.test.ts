@@ -141,12 +141,12 @@ describe("publishing each node's configuration (spec) to the agents", () => {
     },
   );
 
-  it('skips a re-enrolled node and suggests the bootstrap command, which also issues its certificates', async () => {
+  it('skips a re-enrolled node and suggests apply, which also issues its certificates', async () => {
     const { cluster, record, sent, links } = await setUp([3, 3, 0]);
     const replaces = [{ node: 'n2', memberId: record.members[2]!.memberId }];
     const { missed } = await publishSpecs(cluster, { ...record, replaces }, fakeConnections(links));
     expect(sent.map(({ node }) => node)).toEqual(['n0', 'n1']);
-    expect(missed.map(({ failure }) => failure.parts.next)).toEqual(['coordinator bootstrap']);
+    expect(missed.map(({ failure }) => failure.parts.next)).toEqual(['coordinator apply -f FILE']);
   });
 });
 

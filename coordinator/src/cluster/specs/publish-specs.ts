@@ -5,7 +5,7 @@
  */
 
 import type { MemberSpec } from '@etcd-agent/protocol';
-import { suggestedStageCommand } from '../../base/advice/apply-commands.js';
+import { suggestedApplyCommand } from '../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
@@ -243,7 +243,7 @@ function withoutSpec(name: string): Failure {
     exit: 'failed',
     what: `${name} has not been configured yet`,
     cause: 'the node has not been configured since it was re-enrolled',
-    next: suggestedStageCommand('bootstrap'),
+    next: suggestedApplyCommand(),
   });
 }
 

@@ -33,6 +33,10 @@ export function wasFoundOutdated(): boolean {
   return wasOutdated;
 }
 
+export function noteOutdatedState(): void {
+  wasOutdated = true;
+}
+
 export function noteComparedCopies(): void {
   wasCompared = true;
 }

@@ -113,7 +113,10 @@ export function clusterSummary(facts: ClusterStatusInputs): ClusterSummary {
     tlsHidesQuorum: trust.hidesQuorum,
     isOnlySlow: readsTimeOut,
     counts: quorum,
-    anyResponds: endpoints.some(({ status }) => status !== undefined) || reports.length > 0,
+    // A retired host knows nothing about the quorum.
+    anyResponds:
+      !(facts.stale !== undefined && 'retired' in facts.stale) &&
+      (endpoints.some(({ status }) => status !== undefined) || reports.length > 0),
     allAgents: reports.length === nodes.length,
     missing: nodes.filter(({ isVoter }) => !isVoter).length,
     alarms,

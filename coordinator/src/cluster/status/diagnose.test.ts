@@ -34,7 +34,7 @@ describe('the cause hides its symptoms, and has the first step', () => {
       'a lost host',
       { ...withoutN2, n2: lost },
       ['hostDown n2'],
-      /^bring n2 .*\n.*new address.*\n.*is lost: .* --converge --package .*\n.*member remove n2 [^\n]*$/,
+      /^bring n2 .*\n.*is lost or has a new address: coordinator apply [^\n]*$/,
     ],
     [
       'a host that only this host cannot reach',
@@ -70,7 +70,7 @@ describe('the cause hides its symptoms, and has the first step', () => {
       'a reinstalled host',
       { n2: { ...lost, failure: 'notEnrolled' } },
       ['hostReinstalled n2'],
-      /^coordinator apply -f FILE --converge --package .*\nwithout ssh, coordinator token n2 --replace/,
+      /^coordinator apply -f FILE --package .*\nwithout ssh, coordinator token n2 --replace/,
     ],
     ['no route to any host', everyNode(lost), ['clusterUnreachable n0 n1 n2'], /^repair this host's network/],
     ['two lost hosts', twoLost, ['hostDown n1 n2'], /^bring n1, n2 .*recover --without n1 n2 /s],
@@ -388,7 +388,7 @@ test.each([
 test('before a bootstrap, the "adopt take" command is suggested only if etcd already runs on a host', () => {
   const stopped = everyNode({ observation: { service: { kind: 'inactive' } } });
   expect(stepsOf({}, { record: undefined, observed: undefined })).toMatch(/^.* adopt take\n/);
-  expect(stepsOf(stopped, { record: undefined, observed: undefined })).toBe('coordinator bootstrap');
+  expect(stepsOf(stopped, { record: undefined, observed: undefined })).toBe('coordinator apply -f FILE');
 });
 
 test.each([true, false])(

@@ -1,7 +1,7 @@
 /** Reads the member list and endpoint health directly from etcd. */
 
 import { countVoters, evaluateHealth, type HealthVerdict } from '@etcd-agent/etcd';
-import { suggestedStageCommand } from '../../base/advice/apply-commands.js';
+import { suggestedApplyCommand } from '../../base/advice/apply-commands.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
@@ -86,7 +86,7 @@ async function openBootstrapped(stateDir: string): Promise<{ cluster: Cluster; r
   throw new Failure({
     exit: 'failed',
     what: `cluster ${cluster.topology.name} is not bootstrapped yet`,
-    next: suggestedStageCommand('bootstrap'),
+    next: suggestedApplyCommand(),
   });
 }
 

@@ -81,6 +81,8 @@ export interface AgentsView {
   readonly failures: readonly AgentFailure[];
   /** The newest member spec reported by the agents. Set only if the state directory has an older configuration. */
   readonly newerSpec: MemberSpec | undefined;
+  /** The nodes that report their removal from the topology. */
+  readonly retired?: readonly string[];
   /** The specs of the agents that have missed a change. */
   readonly olderSpecs: readonly MemberSpec[];
   /** The optional queries that failed on the agents in `reports`. */
@@ -159,6 +161,7 @@ export async function viewAgents(
       ...specs.filter((spec) => spec.generation < generation),
       ...(race.isLost ? [] : race.rivals),
     ],
+    retired: links.filter(({ hello }) => hello.isRetired).map(({ hello }) => hello.node),
     newerSpec: newer[0] ?? (race.isLost ? race.rivals[0] : undefined),
   };
 }

@@ -64,7 +64,10 @@ export interface ClusterStatusInputs {
   /** The coordinator command that holds the state directory's lock, such as `restart`. */
   readonly runningCommand?: string | undefined;
   /** Set if the cluster was changed from another copy of the state directory, leaving this copy out of date. */
-  readonly stale: { readonly generation: number; readonly agentGeneration: number } | undefined;
+  readonly stale:
+    | { readonly generation: number; readonly agentGeneration: number }
+    | { readonly retired: readonly string[] }
+    | undefined;
   readonly unfinished: UnfinishedChange | undefined;
   readonly operation: UnfinishedOperation | undefined;
   readonly stateDir?: StateDirFacts;
@@ -181,7 +184,20 @@ export async function gatherClusterFacts(
     operatorRevoked,
     revokedConnections: await nodesWithRevokedConnections(cluster.state),
   };
-  return { ...facts, stale: undefined, ...(await staleFacts(cluster, agents.newerSpec, record)) };
+  // A retired agent has no configuration that could show where the cluster is now.
+  const retired = desired
+    .map(({ name }) => name)
+    .filter((name) => agents.retired?.includes(name) && !record?.replaces.some(({ node }) => node === name));
+  const hasMoved =
+    record !== undefined &&
+    retired.length > 0 &&
+    (unfinished ?? facts.runningCommand) === undefined &&
+    !observed?.members;
+  return {
+    ...facts,
+    stale: hasMoved ? { retired } : undefined,
+    ...(await staleFacts(cluster, agents.newerSpec, record)),
+  };
 }
 
 /** The facts about the state directory itself. */

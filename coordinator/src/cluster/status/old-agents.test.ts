@@ -32,7 +32,7 @@ test.each([
       nodes: nodes.split(' '),
       severity: 'warning',
       cause: expect.stringContaining('etcd-agent 0.5.0 is too old'),
-      action: { command: `coordinator install ${nodes} --package FILES` },
+      action: { command: `coordinator install ${nodes} --package etcd-agent_*.deb` },
       alternatives: [],
     },
   ]);

@@ -1,8 +1,6 @@
 /** Detects an interrupted change that the operator still needs to finish. */
 
-import { suggestedStageCommand } from '../../base/advice/apply-commands.js';
-import { shellQuote } from '../../base/advice/shell-quote.js';
-import { coordinator } from '../../base/advice/suggested-commands.js';
+import { applyCommand, suggestedApplyCommand } from '../../base/advice/apply-commands.js';
 import { interruptedChange, runningCommand } from '../../store/audit/audit-log.js';
 import { loggedActions } from '../../store/audit/logged-actions.js';
 import { readRotation } from '../../store/ca/rotation-record.js';
@@ -102,8 +100,7 @@ async function recordedChangeOf(
   record: ClusterRecord | undefined,
 ): Promise<UnfinishedChange | undefined> {
   if (record === undefined) return undefined;
-  if (record.completedAt === undefined)
-    return { action: 'bootstrap', next: suggestedStageCommand('bootstrap') };
+  if (record.completedAt === undefined) return { action: 'bootstrap', next: suggestedApplyCommand() };
   const { moving = [], rollout = [] } = record;
   if (moving.length + rollout.length === 0) return undefined;
   // To roll back the change, the operator has to apply the previous topology. Suggest the copy in the state directory,
@@ -111,7 +108,7 @@ async function recordedChangeOf(
   const file = (moving.length === 0 && (await storedTopologyFile(state))) || 'PREVIOUS_FILE';
   return {
     action: 'apply',
-    next: `${coordinator()} apply -f ${shellQuote(file)}   # rolls back; apply the edited file instead to resume`,
+    next: `${applyCommand(file)}   # rolls back; apply the edited file instead to resume`,
   };
 }
 

@@ -37,10 +37,14 @@ it.each([true, false])(
 it('the removal of a leaving member and a resumed reset must be in the confirmed plan', async () => {
   const cluster = await runningCluster();
   await cluster.editRecord({ leaving: ['n2'] });
-  await expect(bootstrapNodes(cluster.context, refusingGuard)).rejects.toThrow(/run n1 at \S+ remove n2$/);
+  await expect(bootstrapNodes(cluster.context, refusingGuard, { resume: '' })).rejects.toThrow(
+    /run n1 at \S+ remove n2$/,
+  );
   await cluster.editRecord({ resetting: true, completedAt: undefined });
   cluster.setAll({ isUp: false });
-  await expect(bootstrapNodes(cluster.context, refusingGuard)).rejects.toThrow('move the data');
+  await expect(bootstrapNodes(cluster.context, refusingGuard, { resume: '' })).rejects.toThrow(
+    'move the data',
+  );
 });
 
 it('a stage fails if an agent misses the new topology, unless its node has yet to join', async () => {

@@ -1,4 +1,4 @@
-/** Runs one stage of `apply --converge` by calling the operation that the corresponding command uses. */
+/** Runs one stage of `apply` by calling the operation that the corresponding command uses. */
 
 import { isDeepStrictEqual } from 'node:util';
 import { refusalAdvice } from '../../base/advice/refusals.js';
@@ -9,7 +9,7 @@ import { Failure } from '../../base/failure.js';
 import { combineNodeFailures } from '../../cluster/link/connect.js';
 import { desiredNodes, readEditedTopology } from '../../cluster/record/bootstrapped-record.js';
 import { loggedActions } from '../../store/audit/logged-actions.js';
-import { rememberConvergeFile } from '../../store/state/converge-file.js';
+import { rememberAppliedFile } from '../../store/state/applied-file.js';
 import { initBackup } from '../backup/state/init-backup.js';
 import { reportAuthentication } from '../change/apply/apply-authentication.js';
 import { applyChange } from '../change/apply/apply-change.js';
@@ -24,13 +24,14 @@ import { bootstrap } from '../setup/bootstrap/run.js';
 import { initStateDirectory } from '../setup/init-state.js';
 import { installAgentsChange } from '../setup/install-agent/install-agents.js';
 import { markForReplacement } from './lost-host.js';
+import { observeConverge } from './observe-converge.js';
 import {
   describeApplyEffects,
   describeBootstrapEffects,
   describeInstallEffects,
   describeUpgradeEffects,
 } from './plan/effects.js';
-import type { ConvergeStage, PlannedApply } from './plan/plan-stages.js';
+import { type ConvergeStage, type PlannedApply, planConvergeStages } from './plan/plan-stages.js';
 import { convergeUpgradeChange } from './preview-upgrade.js';
 import type { ConvergeRequest, SshAccess } from './request.js';
 
@@ -46,7 +47,7 @@ export async function executeConvergeStage(
   onUnmet: (text: string) => void = () => {},
 ): Promise<void> {
   const { file, reading, resume } = request;
-  if (stage.name !== 'init') await rememberConvergeFile(context.stateDir, file);
+  if (stage.name !== 'init') await rememberAppliedFile(context.stateDir, file);
   switch (stage.name) {
     case 'init':
       refuseEditedFile(request, context.stateDir);
@@ -97,8 +98,18 @@ export async function executeConvergeStage(
         stageRunOptions(guard, (plan, { target }) => describeUpgradeEffects(plan, target)),
       );
       return;
+    case 'remaining-changes': {
+      // The operator has confirmed the differences, which imply the restarts, but no further replacement.
+      const remaining = { ...request, remove: [], replacement: 'unconfirmed' } as const;
+      const { stages, warnings, skipped } = planConvergeStages(await observeConverge(context, remaining));
+      for (const text of warnings) context.terminal.show(text);
+      for (const text of skipped) onUnmet(text);
+      for (const each of stages)
+        await executeConvergeStage(context, remaining, each, { ...guard, approve() {} }, onUnmet);
+      return;
+    }
     case 'bootstrap':
-      for (const text of await bootstrapNodes(context, guard, request.disconnectClients)) onUnmet(text);
+      for (const text of await bootstrapNodes(context, guard, request)) onUnmet(text);
       return;
   }
 }
@@ -126,7 +137,7 @@ export async function applyTopology(
 export async function bootstrapNodes(
   context: CommandContext,
   guard: StageGuard,
-  disconnectClients = false,
+  { disconnectClients = false, resume }: { readonly disconnectClients?: boolean; readonly resume: string },
 ): Promise<readonly string[]> {
   const outcome = await bootstrap(context, {
     reset: false,
@@ -138,6 +149,7 @@ export async function bootstrapNodes(
       }),
     ),
     disconnectClients,
+    resume,
   });
   const { findings, notes, unmet } = resultOfChange(outcome);
   for (const { node, check, message } of findings)
@@ -166,8 +178,7 @@ export async function installAgents(
       context,
       installAgentsChange(context, {
         targets: targets.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name)),
-        source: { kind: 'files', files: packages },
-        keepsPackage: packages.length === 0,
+        source: { kind: 'files', files: packages, keepsAgent: true },
         settings,
         signal,
         parallel,

@@ -14,8 +14,9 @@ import { type StageGuard, stageRunOptions } from '../runner/run-stages.js';
 import { installTokenMs } from '../setup/install-agent/desired-state.js';
 import { type LostMemberFacts, memberBlocker } from './plan/plan-replacement.js';
 
-export function agentResponds(cluster: Cluster, nodeAddress: NodeAddress): Promise<boolean> {
-  return withAgents(cluster, [nodeAddress], async ({ links }) => links.length > 0, true);
+/** Returns undefined if the agent does not respond. */
+export function queryAgentVersion(cluster: Cluster, nodeAddress: NodeAddress): Promise<string | undefined> {
+  return withAgents(cluster, [nodeAddress], async ({ links }) => links[0]?.hello.version, true);
 }
 
 /** Uses the stored addresses. A node that the stored topology no longer lists has none. */
@@ -25,11 +26,11 @@ export async function observeLostMember(cluster: Cluster, node: string): Promise
   const others = desiredNodes(nodeAddresses, await requireBootstrappedRecord(cluster)).filter(
     ({ name }) => name !== node,
   );
-  const [{ members, endpoints }, hasAgent, { responded }] = await Promise.all([
+  const [{ members, endpoints }, agentVersion, { responded }] = await Promise.all([
     probeCluster([...others, ...(previous ? [previous] : [])], await readAdminCredentials(state), undefined, {
       watchesCommits: false,
     }),
-    previous !== undefined && agentResponds(cluster, previous),
+    previous && queryAgentVersion(cluster, previous),
     withAgents(cluster, others, (connections) =>
       queryAgents(connections, async (link) => {
         const { sights } = await link.call('peer.view', {});
@@ -45,7 +46,7 @@ export async function observeLostMember(cluster: Cluster, node: string): Promise
   return {
     node,
     hasQuorum: serving.length > 0,
-    respondsAt: hasAgent || hasEtcd ? previous?.address : undefined,
+    respondsAt: agentVersion !== undefined || hasEtcd ? previous?.address : undefined,
     reachedBy: [...reports].flatMap(([name, { sight }]) =>
       sight?.agent === 'up' || sight?.etcd === 'healthy' || sight?.etcd === 'unhealthy' ? [name] : [],
     ),
@@ -55,7 +56,7 @@ export async function observeLostMember(cluster: Cluster, node: string): Promise
       const hasChecked = report?.sight?.agent !== 'unknown' && report?.sight?.etcd !== 'unknown';
       return report === undefined || (isListed && !hasChecked) ? [name] : [];
     }),
-    drain: [...reports.values()].find(({ drain }) => drain?.node === node)?.drain ?? undefined,
+    isDrained: [...reports.values()].some(({ drain }) => drain?.node === node),
   };
 }
 

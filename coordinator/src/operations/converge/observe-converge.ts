@@ -3,9 +3,9 @@
 import { join } from 'node:path';
 import { checkCompactionSettings, harmfulSettings, parseEtcdVersion } from '@etcd-agent/etcd';
 import { linuxFiles } from '@etcd-agent/platform';
+import { applyCommand } from '../../base/advice/apply-commands.js';
 import { withNextStep } from '../../base/advice/next-step.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
-import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { warning } from '../../base/advice/warning.js';
 import type { CommandContext } from '../../base/context.js';
@@ -18,15 +18,14 @@ import { leftoverStateFiles } from '../../store/state/leftovers.js';
 import { isDefaultStateDir } from '../../store/state/state-dir.js';
 import { findOtherAccountState } from '../../store/state/state-owner.js';
 import { changesMembers } from '../../store/topology/changes/change-rules.js';
-import { diffTopologies } from '../../store/topology/changes/differences.js';
 import { applyChange } from '../change/apply/apply-change.js';
-import { refuseDisallowedChanges } from '../change/apply/plan/refuse-changes.js';
+import { refuseOtherCluster } from '../change/apply/plan/refuse-changes.js';
 import { isReaddressingTo } from '../change/readdress/readdress-change.js';
 import { checkEtcdFile } from '../install-etcd/etcd-file.js';
 import { previewRunOptions, withResourceScope } from '../runner/run-stages.js';
 import { userSuppliedCaProblems } from '../security/certificates/rehearse-locally.js';
 import { bootstrap } from '../setup/bootstrap/run.js';
-import { inspectHosts, isRemovedNode, type StoredCluster } from './inspect-hosts.js';
+import { inspectHosts, isRemovedNode, type SkippedHost, type StoredCluster } from './inspect-hosts.js';
 import type { ConvergeFacts } from './plan/plan-stages.js';
 import { previewBackupKey } from './preview-backup-key.js';
 import { previewRelease } from './preview-release.js';
@@ -66,37 +65,42 @@ export async function observeConverge(
     });
 
   // Under another name, the file describes another cluster, so the problems of its hosts would mislead.
-  const renaming =
-    stored && diffTopologies(stored.cluster.topology, target).filter(({ path }) => path === 'name');
-  refuseDisallowedChanges(renaming ?? [], record, { file: request.file, leaving: [] });
+  if (stored !== undefined) refuseOtherCluster(stored.cluster.topology, target, request.file);
 
   const recoveryFile = await previewBackupKey(context, request, stored);
-  let facts: ConvergeFacts;
+  let facts: ConvergeFacts & { readonly notUpdated: readonly SkippedHost[] };
   if (stored !== undefined && record?.completedAt !== undefined) {
-    const hosts = await inspectHosts(context, request, targets, stored);
+    const { hosts, notUpdated } = await inspectHosts(context, request, targets, stored);
     const preview = await withResourceScope(context, (scope) =>
       previewRunningCluster(context, scope, request, { ...stored, record }, { hosts, recoveryFile }),
     );
-    facts = { ...describeNodes(hosts), lifecycle: 'running', recoveryFile, ...preview };
+    facts = { ...describeNodes(hosts), lifecycle: 'running', recoveryFile, notUpdated, ...preview };
   } else {
     refuseBadFirstTopology(request);
     const preview = await (stored === undefined
       ? previewInit(context, request)
       : previewStore(context, request));
-    const hosts = await inspectHosts(context, request, targets, stored).catch(async (error: unknown) => {
-      throw stored === undefined ? await withOtherAccountAdvice(stateDir, error) : error;
-    });
+    const { hosts, notUpdated } = await inspectHosts(context, request, targets, stored).catch(
+      async (error: unknown) => {
+        throw stored === undefined ? await withOtherAccountAdvice(stateDir, error) : error;
+      },
+    );
     facts = {
       ...describeNodes(hosts),
       lifecycle: stored === undefined ? 'noState' : 'initialized',
       recoveryFile,
+      notUpdated,
       ...preview,
     };
   }
   await previewRelease(context.progress, stored?.cluster.state, target, facts.hosts);
   const warnings = [...facts.warnings, ...(await previewBootstrap(context, facts))];
   const skippedKey = facts.authentication?.kind === 'skipped' ? [facts.authentication.why] : [];
-  return { ...facts, warnings, skipped: [...describeSkippedNodes(facts), ...skippedKey] };
+  return {
+    ...facts,
+    warnings,
+    skipped: [...describeSkippedNodes(facts), ...describeSkippedUpdates(facts.notUpdated), ...skippedKey],
+  };
 }
 
 /** A forgotten or unnecessary sudo selects an empty state directory, so the cluster's own hosts look foreign. */
@@ -122,6 +126,15 @@ function describeSkippedNodes({ removed, hosts }: ConvergeFacts): string[] {
       withNextStep(`${node} is not replaced: ${cause}`, [next].flat().join('\n')),
     ),
   ];
+}
+
+function describeSkippedUpdates(skipped: readonly SkippedHost[]): string[] {
+  const reasonOf = ({ failure: { parts } }: SkippedHost) =>
+    parts.next === undefined ? parts.what : withNextStep(parts.what, parts.next);
+  return [...Map.groupBy(skipped, reasonOf)].map(
+    ([reason, hosts]) =>
+      `etcd-agent is not updated on ${hosts.map(({ node }) => node).join(', ')}: ${reason}`,
+  );
 }
 
 async function readStored(stateDir: string): Promise<StoredCluster | undefined> {
@@ -178,7 +191,7 @@ function previewStore(
       throw new Failure({
         exit: 'refused',
         what: `${file} differs from the topology of an unfinished bootstrap`,
-        next: `restore the previous ${file}, or start over: ${coordinator()} apply -f ${shellQuote(file)}; ${coordinator()} bootstrap --reset`,
+        next: `restore the previous ${file}, or start over: ${applyCommand(file, '--no-converge')}; ${coordinator()} bootstrap --reset`,
       });
     return {
       joining: reading.topology.nodes.map(({ name }) => name),

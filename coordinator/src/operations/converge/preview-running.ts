@@ -5,15 +5,18 @@ import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { dependentUnitWarnings } from '../../cluster/agents/plan/dependents.js';
 import { queryDependentUnits } from '../../cluster/agents/query-dependents.js';
+import type { Cluster } from '../../cluster/record/open-cluster.js';
+import { parseWithStoredFiles } from '../../cluster/record/open-cluster.js';
 import { openMaintenanceContext } from '../../cluster/record/open-maintenance.js';
 import { areSpecsPublished } from '../../cluster/specs/publish-specs.js';
 import { interruptedChange } from '../../store/audit/audit-log.js';
 import { loggedActions } from '../../store/audit/logged-actions.js';
-import { isInstallSourceChange } from '../../store/topology/changes/change-rules.js';
+import { isInstallSourceChange, needsRestart } from '../../store/topology/changes/change-rules.js';
 import {
   addedNodes,
   diffTopologiesByNodeName,
   droppedNodes,
+  formatDifference,
 } from '../../store/topology/changes/differences.js';
 import {
   addNodesToYaml,
@@ -21,7 +24,7 @@ import {
   removeNodesFromYaml,
 } from '../../store/topology/changes/edit.js';
 import { dnsNamesOf, nodeAddressesOf } from '../../store/topology/node-addresses.js';
-import { type ParsedTopology, parseTopology } from '../../store/topology/read.js';
+import { type ParsedTopology, parseTopology, type Topology } from '../../store/topology/read.js';
 import { isUploadedSource } from '../../store/topology/schema/install-settings.js';
 import { previewAuthentication } from '../change/apply/apply-authentication.js';
 import { applyChange } from '../change/apply/apply-change.js';
@@ -64,6 +67,17 @@ export async function previewRunningCluster(
     ...lostMembers.map(({ name, memberId }) => ({ node: name, memberId })),
   ];
   const replacing = replaces.map(({ node }) => node).filter(inFile);
+  if (replacing.length > 0 && changes.some((each) => needsRestart(each) || isInstallSourceChange(each))) {
+    const reading = await withStoredSettings(cluster, request);
+    const preview = await previewRunningCluster(
+      context,
+      scope,
+      { ...request, reading, canary: undefined },
+      { cluster, record },
+      { hosts, recoveryFile },
+    );
+    return { ...preview, deferred: diffTopologiesByNodeName(reading.topology, target).map(formatDifference) };
+  }
   const enrolling = hosts
     .filter(({ steps }) => steps.some(({ kind }) => kind === 'token'))
     .map(({ node }) => node);
@@ -209,6 +223,16 @@ async function beforeAdditions(
     removeNodesFromYaml(topology, added, sources.get('cluster.yaml')!),
   );
   return parseTopology(text, `${file} (without the new nodes)`, (name) => sources.get(name)!);
+}
+
+/** Returns the stored topology with the file's nodes. */
+async function withStoredSettings(
+  { state, topology }: Cluster,
+  { reading: { topology: target } }: ConvergeRequest,
+): Promise<ParsedTopology> {
+  const namesOf = ({ nodes }: Topology) => nodes.map(({ name }) => name);
+  const emptied = removeNodesFromYaml(topology, namesOf(topology), (await state.text('cluster.yaml'))!);
+  return parseWithStoredFiles(state, addNodesToYaml(target, namesOf(target), emptied));
 }
 
 async function previewReaddress(

@@ -1,4 +1,4 @@
-/** The input of `apply --converge`. */
+/** The input of `apply`. */
 import type { ParsedTopology } from '../../store/topology/read.js';
 import type { Canary } from '../rolling/restart-members.js';
 import type { InstallTarget } from '../setup/install-agent/context.js';
@@ -21,7 +21,7 @@ export interface ConvergeRequest extends SshAccess {
   readonly remove: readonly string[];
   readonly disconnectClients: boolean;
   readonly canary: Canary | undefined;
-  /** Where to write the recovery file if the state has no backup key yet. */
+  /** Replaces the default path of a new recovery file. */
   readonly recoveryFile: string | undefined;
   /** Every node in the file, with its ssh destination. */
   readonly targets: readonly InstallTarget[];

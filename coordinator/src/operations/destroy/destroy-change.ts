@@ -49,6 +49,7 @@ export function destroyChange(
     excludesMaintenance: false,
     // `observeDestroy` refuses it, with other advice.
     duringAdoption: 'allowed',
+    destroysCluster: true,
     observe: (scope) => progress.phase('Inspect the nodes', () => observeDestroy(stateDir, scope, newMark)),
     plan: ({ nodes, earlier, clients, patroni }) => ({
       ...planDestroy(nodes, earlier),

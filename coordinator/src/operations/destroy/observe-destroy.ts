@@ -1,7 +1,8 @@
 /** Collects the facts for `coordinator destroy`, and checks that every reachable agent can do its part. */
+
 import type { PatroniSearch } from '@etcd-agent/etcd';
 import { certificateSha256 } from '@etcd-agent/pki';
-import { acceptsConnections, DialError, ignoreErrors } from '@etcd-agent/platform';
+import { acceptsConnections, DialError } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 import { runOnAllAgents } from '../../cluster/link/connect.js';
@@ -16,11 +17,9 @@ import {
   openCluster,
   readClusterRecord,
 } from '../../cluster/record/open-cluster.js';
-import { readBackupKey } from '../../store/state/backup-key.js';
 import { type Destruction, readDestruction } from '../../store/state/destruction.js';
-import { readLocalReceipt } from '../../store/state/local-receipt.js';
+import { findRecoveryFile } from '../../store/state/recovery-file-path.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { readRecoveryFile } from '../backup/bucket/recovery-file.js';
 import { type ConnectedClient, listConnectedClients } from '../rolling/connected-clients.js';
 import type { ResourceScope } from '../runner/change.js';
 import type { DestroyNodeFacts } from './plan/plan-destroy.js';
@@ -86,7 +85,7 @@ export async function observeDestroy(
     members.length === 0
       ? { clusters: [], problem: null }
       : searchPatroni({ state, nodeAddresses: members.map(({ nodeAddress }) => nodeAddress) }),
-    findRecoveryFile(cluster),
+    findRecoveryFile(cluster.state),
   ]);
   return { cluster, earlier, mark, nodes, links, missingData, clients, patroni, recoveryFile };
 }
@@ -123,12 +122,4 @@ async function nodeFacts(
     return { ...known, agent: { kind: 'failed', why: result.parts.what } };
   const isEtcdListening = await acceptsConnections(address, clientPort, connectMsMax);
   return { ...known, agent: { kind: 'notEnrolled', isEtcdListening } };
-}
-
-/** Another cluster's recovery file may have taken the path. */
-async function findRecoveryFile({ state }: Cluster): Promise<string | undefined> {
-  const [{ recoveryFile }, key] = await Promise.all([readLocalReceipt(state), readBackupKey(state)]);
-  if (recoveryFile === undefined || key === undefined) return undefined;
-  const found = await readRecoveryFile(recoveryFile).catch(ignoreErrors(Failure));
-  return found?.recipient === key.recipient ? recoveryFile : undefined;
 }

@@ -68,7 +68,7 @@ export async function executeRebuildStage(
       await installAgents(context, { ...request, targets: stage.targets }, stage.nodes, guard);
       return;
     case 'bootstrap':
-      await bootstrapNodes(context, guard);
+      await bootstrapNodes(context, guard, request);
       return;
     case 'restore':
       await refuseChangedRecoveryPoint(stage.preview, request, stage.point);

@@ -1,7 +1,8 @@
 /** Reads and validates the topology of the new hosts. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { describeDestination, type S3Destination } from '@etcd-agent/offsite/formats';
-import { shellQuote } from '../../base/advice/shell-quote.js';
+import { applyCommand } from '../../base/advice/apply-commands.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 import { storedCfsslFileName } from '../../cluster/record/open-cluster.js';
@@ -45,7 +46,7 @@ export function previewTopology(
     throw new Failure({
       exit: 'refused',
       what: `${file} differs from the topology with which the new hosts were configured`,
-      next: `restore the previous ${file}, or first run: ${coordinator()} apply -f ${shellQuote(file)}; ${coordinator()} bootstrap --reset`,
+      next: `restore the previous ${file}, or first run: ${applyCommand(file, '--no-converge')}; ${coordinator()} bootstrap --reset`,
     });
   return plan.changes.length === 0 ? { reading } : { reading, apply: { request, reading, plan } };
 }

@@ -101,7 +101,7 @@ async function observeLost(
   const targets = resolveInstallTargets(cluster.nodeAddresses, [], request.hosts);
   const { files, etcdFile, warnings } = await observeLostFiles(cluster, request);
   const { point, doubts, verify } = await findRecoveryPoint(context, cluster, request);
-  const hosts = await inspectHosts(context, { ...request, reading }, targets, { cluster, record });
+  const { hosts } = await inspectHosts(context, { ...request, reading }, targets, { cluster, record });
   await previewRelease(context.progress, cluster.state, topology, hosts);
   const dataWarnings = await verify();
   return {

@@ -33,6 +33,8 @@ export interface Change<Observed, Plan, Result> {
    */
   readonly respectsDrain?: true | 'ofItsNodes';
   readonly duringAdoption: AdoptionPolicy;
+  /** Every other change is refused once a destruction has begun. */
+  readonly destroysCluster?: true;
   /**
    * If true, this is an emergency change. It runs without locking the state directory and proceeds even if the audit
    * log cannot be written.
@@ -110,6 +112,10 @@ export interface Confirmation {
   readonly name?: string;
   /** For a yes/no prompt: the cluster name that `--confirm` must give in addition to `--yes`. */
   readonly nameWithYes?: string;
+  /** For a yes/no prompt of a command that has `--confirm`: the name that takes the place of `--yes`. */
+  readonly cluster?: string;
+  /** If true, a run without a terminal needs no consent, because the change interrupts nothing. */
+  readonly isOptional?: boolean;
 }
 
 /** A consent that `--yes` and `--confirm` do not give. The operator types `answer`, or passes it to `option`. */

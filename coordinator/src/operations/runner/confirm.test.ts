@@ -13,9 +13,9 @@ it.each(['', 'prod', 'eu', 'prod-eu2', 'preprod-eu', 'PROD-EU', 'yes'])(
   },
 );
 
-it('a destructive change skips the prompt only with both --yes and --confirm', () => {
+it('a destructive change skips the prompt only with the cluster name', () => {
   expect(isConfirmedByFlags(named, { yes: true, confirm: 'prod-eu' })).toBe(true);
-  expect(isConfirmedByFlags(named, { confirm: 'prod-eu' })).toBe(false);
+  expect(isConfirmedByFlags(named, { confirm: 'prod-eu' })).toBe(true);
   expect(isConfirmedByFlags(named, {})).toBe(false);
   expect(() => isConfirmedByFlags(named, { yes: true })).toThrow('requires the cluster name');
 });

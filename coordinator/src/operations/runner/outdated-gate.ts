@@ -5,7 +5,15 @@ import { nextStep, type OutputNote } from '../../base/advice/next-step.js';
 import { warning } from '../../base/advice/warning.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { findOutdatedState } from '../../cluster/state-copies/find-newer.js';
+import type { AgentConnections } from '../../cluster/link/connect.js';
+import type { Cluster } from '../../cluster/record/open-cluster.js';
+import { refuseLostRace, refuseStaleState, StaleStateFailure } from '../../cluster/specs/publish-specs.js';
+import {
+  findOutdatedState,
+  noteOutdatedState,
+  wasFoundOutdated,
+} from '../../cluster/state-copies/find-newer.js';
+import type { ClusterRecord } from '../../store/state/records.js';
 import { StateDir } from '../../store/state/state-dir.js';
 
 /** Returns the refusal of a real run. A dry run gets a warning instead. */
@@ -18,6 +26,23 @@ export async function checkOutdatedState(
   if (outdated === undefined || !dryRun) return outdated;
   for (const note of outdatedStateNotes(outdated)) terminal.show(String(note));
   return undefined;
+}
+
+/** Compares the agents' configuration with the record, which also works without the agents' copies of the state. */
+export async function checkStaleState(
+  { terminal, onlyWarnsIfStale }: CommandContext,
+  cluster: Cluster,
+  record: ClusterRecord,
+  connections: AgentConnections,
+): Promise<void> {
+  try {
+    refuseStaleState(record, connections);
+    await refuseLostRace(cluster, record, connections);
+  } catch (error) {
+    if (!onlyWarnsIfStale || !(error instanceof StaleStateFailure)) throw error;
+    if (!wasFoundOutdated()) for (const note of outdatedStateNotes(error)) terminal.show(String(note));
+    noteOutdatedState();
+  }
 }
 
 /** For a command that may also create the state directory. */

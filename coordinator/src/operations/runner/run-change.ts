@@ -22,11 +22,11 @@ import {
   stepsAfterChange,
 } from '../../cluster/patroni/plan/conflicts.js';
 import { type Cluster, readCluster, readClusterRecord } from '../../cluster/record/open-cluster.js';
-import { refuseLostRace, refuseStaleState } from '../../cluster/specs/publish-specs.js';
 import { auditFailure } from '../../store/audit/audit.js';
 import { markInterruptedChangeDone } from '../../store/audit/audit-log.js';
 import type { AuditedOperation } from '../../store/audit/operation.js';
 import { beginOperation } from '../../store/audit/operation.js';
+import { refuseDestroyedCluster } from '../../store/state/destruction.js';
 import type { StateLock } from '../../store/state/state-dir.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
@@ -34,7 +34,7 @@ import { refuseDuringAdoption } from './adoption-gate.js';
 import type { Change, ChangeOutcome, ChangeOutline, ResourceScope, RunChangeOptions } from './change.js';
 import { isConfirmedByFlags, promptForConfirmation, requireSeparateConfirmation } from './confirm.js';
 import { refuseDuringDrain } from './drain-gate.js';
-import { checkOutdatedState } from './outdated-gate.js';
+import { checkOutdatedState, checkStaleState } from './outdated-gate.js';
 
 export const nothingChangedNotice = 'nothing was changed';
 
@@ -175,10 +175,7 @@ class Run<O, P, R> implements ResourceScope {
     const { dispensableAgents } = this.change;
     if (dispensableAgents !== 'all') await refuseOldAgents(cluster, connections, dispensableAgents);
     const record = this.change.urgent === true ? undefined : await readClusterRecord(this.state);
-    if (record !== undefined) {
-      refuseStaleState(record, connections);
-      await refuseLostRace(cluster, record, connections);
-    }
+    if (record !== undefined) await checkStaleState(this.context, cluster, record, connections);
     this.connections = connections;
     return connections;
   }
@@ -196,6 +193,7 @@ class Run<O, P, R> implements ResourceScope {
   }
 
   private async plan(): Promise<Planned<O, P>> {
+    if (this.change.destroysCluster !== true) await refuseDestroyedCluster(this.state);
     await refuseDuringAdoption(this.state, this.change.duringAdoption);
     const outdated = await this.findOutdatedState();
     if (outdated !== undefined && this.change.endsOutage === undefined) throw outdated;

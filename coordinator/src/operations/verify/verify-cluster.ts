@@ -8,8 +8,8 @@
 import { agentKeyPrefix } from '@etcd-agent/etcd';
 import { observeUntil } from '@etcd-agent/platform';
 import type { NodeObservation } from '@etcd-agent/protocol';
-import { suggestedStageCommand } from '../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
+import { rerunToResumeAdvice } from '../../base/advice/retry.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 import type { PhaseReporter } from '../../base/progress.js';
@@ -168,7 +168,7 @@ async function notHealthy(
   links: readonly NodeLink[],
   { timeoutMs, omitsResumeAdvice }: { timeoutMs: number; omitsResumeAdvice: true | undefined },
 ): Promise<Failure> {
-  const resume = omitsResumeAdvice ? '' : `; then run ${suggestedStageCommand('bootstrap')} again to resume`;
+  const resume = omitsResumeAdvice ? '' : `; then ${rerunToResumeAdvice}`;
   const where = await Promise.all(
     failed.map(async ({ nodeAddress, reason }) => {
       const link = links.find((each) => each.nodeAddress === nodeAddress);

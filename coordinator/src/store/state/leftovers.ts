@@ -50,7 +50,7 @@ export async function leftoverStateFiles(path: string): Promise<readonly string[
       exit: 'refused',
       what: `${path} already contains cluster state`,
       cause: 'the directory holds the CA keys of an existing cluster, which are never overwritten',
-      next: `${suggestedApplyCommand()}   # applies an edited topology; for another cluster, use --state DIR\nto start over: ${coordinator()} destroy`,
+      next: `${suggestedApplyCommand()}   # applies an edited topology; another cluster needs another name and its own state directory`,
     });
   }
   // Names such as `ca` are common. `init` creates a lock file before any of them, and the last one is never deleted.

@@ -10,7 +10,7 @@ import { Failure } from '../../base/failure.js';
 import { localDisk } from '../../base/local-disk.js';
 import { certifiedCluster, testDirectory } from '../../testing/certified-cluster.js';
 import { MemoryStateDir } from './memory-state.js';
-import { commitFile, StateDir, stateDirPath } from './state-dir.js';
+import { commitFile, StateDir } from './state-dir.js';
 
 const tempDirs: string[] = [];
 async function scratch(): Promise<string> {
@@ -153,7 +153,7 @@ describe('a state directory', () => {
     const { exitCode, parts } = await failure(StateDir.open('/nowhere/state'));
     expect(exitCode).toBe(2);
     expect(parts.what).toContain('/nowhere/state');
-    expect(parts.next).toMatch(/coordinator apply -f .* --converge .*\n.*--state DIR/);
+    expect(parts.next).toMatch(/coordinator apply -f .*\n.*--state DIR/);
   });
 
   it('reports a corrupt record instead of using it', async () => {
@@ -224,15 +224,6 @@ describe('a state directory', () => {
       expect((await failure(state.lock('coordinator token'))).exitCode).toBe(6);
     });
   });
-});
-
-it('the state directory comes from the flag, then the environment, then the default', () => {
-  const environment = { COORDINATOR_STATE: '/e', XDG_STATE_HOME: '/xdg' };
-  expect(stateDirPath('/f', environment)).toBe('/f');
-  expect(stateDirPath(undefined, environment)).toBe('/e');
-  const defaultDir = process.getuid?.() === 0 ? '/var/lib/etcd-coordinator' : '/xdg/etcd-coordinator';
-  expect(stateDirPath(undefined, { XDG_STATE_HOME: '/xdg' })).toBe(defaultDir);
-  expect(stateDirPath(undefined, { XDG_STATE_HOME: '/xdg', COORDINATOR_STATE: '' })).toBe(defaultDir);
 });
 
 describe('concurrent changes', () => {

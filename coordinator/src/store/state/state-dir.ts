@@ -2,9 +2,11 @@
  * File access for the coordinator's state directory. New directories have mode 0700, files have mode 0600, and every
  * write is atomic and durable. Other modules interpret the contents.
  */
+
 import { join, resolve } from 'node:path';
 import { FileError, type FileLock, LockedError } from '@etcd-agent/platform';
 import * as z from 'zod';
+import { applyCommand, withPackageOption } from '../../base/advice/apply-commands.js';
 import { importStateAdvice, noStateExportAdvice, refusalAdvice } from '../../base/advice/refusals.js';
 import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
@@ -36,8 +38,8 @@ export class MissingStateFailure extends Failure {
   readonly stepsIfLost: readonly string[] = lostStateSteps;
 
   constructor(path: string, other?: OtherAccountState) {
-    const ifNew = `to create a cluster: ${coordinator()} apply -f cluster.yaml --converge --package FILE\nor select an existing state directory with --state DIR (or COORDINATOR_STATE)`;
-    const ifClusterLost = `if every host is lost too: ${coordinator()} rebuild --recovery-file FILE --credentials-file FILE --package FILE`;
+    const ifNew = `to create a cluster: ${withPackageOption(applyCommand('cluster.yaml'))}\nor select an existing state directory with --state DIR (or COORDINATOR_STATE)`;
+    const ifClusterLost = `if every host is lost too: ${withPackageOption(`${coordinator()} rebuild --recovery-file FILE --credentials-file FILE`)}`;
     super({
       exit: 'usage',
       what: `there is no coordinator state in ${path}`,
@@ -55,7 +57,7 @@ async function explainDestroyedState(state: StateDir): Promise<OtherAccountState
   return {
     cause: 'its cluster was destroyed',
     next: [
-      `to create a cluster: ${coordinator()} apply -f cluster.yaml --converge --package FILE`,
+      `to create a cluster: ${withPackageOption(applyCommand('cluster.yaml'))}`,
       `to see where the old files are: ${coordinatorExecutable} --state ${shellQuote(state.file(destroyed))} destroy`,
     ].join('\n'),
   };
@@ -63,20 +65,19 @@ async function explainDestroyedState(state: StateDir): Promise<OtherAccountState
 
 const secret = { mode: 0o600 } as const;
 
-/**
- * Returns the state directory path from `--state` or, failing that, `COORDINATOR_STATE`. The default is under /var/lib
- * for root and under the XDG state directory for other users.
- */
-export function stateDirPath(flag: string | undefined, environment: NodeJS.ProcessEnv = process.env): string {
-  const named = explicitStateDir(flag, environment);
-  if (named !== undefined) return named;
-  if (process.getuid?.() === 0) return rootStateDir;
-  return userStateDir(environment.XDG_STATE_HOME);
+/** Returns the directory of a host's first cluster. */
+export function defaultStateDir(environment: NodeJS.ProcessEnv = process.env): string {
+  return process.getuid?.() === 0 ? rootStateDir : userStateDir(environment.XDG_STATE_HOME);
+}
+
+/** Returns the directory that has a state directory for each further cluster. */
+export function furtherClustersDir(firstStateDir: string): string {
+  return `${firstStateDir}-clusters`;
 }
 
 export function isDefaultStateDir(path: string): boolean {
   try {
-    return path === stateDirPath('');
+    return path === defaultStateDir();
   } catch {
     // A user without a home directory has no default.
     return false;

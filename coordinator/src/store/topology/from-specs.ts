@@ -72,7 +72,7 @@ export function topologyFromSpecs(
 }
 
 /**
- * Follows an upgrade, so that the next `apply --converge` does not downgrade etcd. A newer stored version is an upgrade
+ * Follows an upgrade, so that the next `apply` does not downgrade etcd. A newer stored version is an upgrade
  * that has yet to run, and a pinned checksum fits only the stored version.
  */
 function runningRelease(install: TopologyFile['etcd']['install'], { etcd }: MemberSpec) {

@@ -23,7 +23,7 @@ export function shortTemplate(
   name?: string,
 ): string {
   const nodeLines = nodes.map((node) => new Document(node, { flow: true }).toString({ lineWidth: 0 }).trim());
-  return `# To apply this file, now and after every edit: coordinator apply -f cluster.yaml --converge
+  return `# To apply this file, now and after every edit: coordinator apply -f cluster.yaml
 # For more settings, run coordinator template without addresses.
 ${clusterNameLine(name).padEnd(36)} # cannot be changed later
 ${authenticationLine}

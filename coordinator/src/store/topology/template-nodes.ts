@@ -14,8 +14,10 @@ const nearlyIPv4 = /^(\d{1,3}\.){3}[a-z]\w*$/i;
 
 /** Unnamed nodes become etcd0, etcd1 and so on. Throws a Failure that lists every invalid argument. */
 export function parseTemplateNodes(words: readonly string[]): TemplateNode[] {
-  // Neither a name nor an address can contain a comma or a space, so a list in one argument is unambiguous.
-  const given = words.flatMap((word) => word.match(/[^, ]+/g) ?? [word]).map(splitArgument);
+  // Neither a name nor an address can contain a comma or white space, so a list in one argument is unambiguous.
+  const given = words
+    .flatMap((word) => word.match(/[^,\s]+/g) ?? (word === '\r' ? [] : [word]))
+    .map(splitArgument);
   const problems = given.flatMap((node, index) => {
     const problem = problemOf(node, given.slice(0, index));
     return problem === undefined ? [] : [problem];

@@ -18,7 +18,7 @@ export function annotatedTemplate(name: string | undefined): string {
 
 /** The annotated example topology printed by `coordinator template`. */
 export const topologyTemplate = `# Topology of an etcd cluster. Unknown keys are errors.
-# To create the cluster, and after every later edit, run: coordinator apply -f cluster.yaml --converge
+# To create the cluster, and after every later edit, run: coordinator apply -f cluster.yaml
 ${clusterNameLine()}
 
 # Each application can use only the keys that coordinator certs client grants it.

@@ -1,6 +1,7 @@
 /** Implements `coordinator adopt inspect`. */
 
 import { formatBytes } from '@etcd-agent/protocol';
+import { withPackageOption } from '../../../base/advice/apply-commands.js';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
@@ -71,7 +72,7 @@ export async function adoptInspectHandler(
     if (agents.kind === 'skipped' && agents.isStateMissing && blocker === undefined)
       notes.push(
         nextStep(
-          `to inspect the hosts too: ${coordinator()} init -f ${shellQuote(write)}; ${coordinator()} install --package FILE; then run this command again with --force`,
+          `to inspect the hosts too: ${coordinator()} init -f ${shellQuote(write)}; ${withPackageOption(`${coordinator()} install`)}; then run this command again with --force`,
         ),
       );
   }

@@ -1,4 +1,5 @@
 /** Implements `coordinator adopt take`, `adopt undo` and `adopt finish`. */
+
 import { resolve } from 'node:path';
 import { readLenientYaml } from '@etcd-agent/strict-yaml';
 import { nextStep } from '../../../base/advice/next-step.js';
@@ -7,7 +8,7 @@ import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/sug
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { readInputText } from '../../../base/input-file.js';
-import type { CommandView } from '../../../base/view.js';
+import { type CommandView, withUnmet } from '../../../base/view.js';
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';
 import type {
   ForeignClusterOptions,
@@ -19,7 +20,9 @@ import { finishAdoptionChange } from '../../../operations/adopt/take/finish-chan
 import { takeoverChange } from '../../../operations/adopt/take/take-change.js';
 import { undoAdoptionChange } from '../../../operations/adopt/take/undo-change.js';
 import { declinedFailure, formatNumberedSteps, runChange } from '../../../operations/runner/run-change.js';
+import { readBackupKey } from '../../../store/state/backup-key.js';
 import type { CliOptions } from '../../definitions/index.js';
+import { backupInitHandler } from '../backup/backup.js';
 import { foreignConnectionFromFlags } from './foreign-connection.js';
 import { snapshotOffer } from './snapshot-offer.js';
 
@@ -131,14 +134,32 @@ export async function adoptFinishHandler(
       notes: [...notes, nextStep(rerunCommandWithoutDryRun())],
     };
   const directories = [...new Set(backups.map(({ directory }) => directory))].join(', ');
+  const { cluster, record } = outcome.observed;
+  const key =
+    (await readBackupKey(cluster.state)) === undefined ? await createRecoveryFile(context) : undefined;
   return {
-    document,
+    document: { ...document, recoveryFile: key?.document?.recoveryFile ?? null },
+    exit: key?.exit ?? 'ok',
     table: `the adoption is finished${directories === '' ? '' : `; the previous files are in ${directories} on each host`}`,
     notes: [
       nextStep(`${coordinator()} status   # lists what is left to harden`),
-      ...(await snapshotOffer(outcome.observed.cluster, outcome.observed.record!.etcdVersion)),
+      ...(await snapshotOffer(cluster, record!.etcdVersion)),
+      ...(key?.notes ?? []),
     ],
   };
+}
+
+/** The adoption is finished even if this fails. */
+async function createRecoveryFile(context: CommandContext): Promise<CommandView> {
+  try {
+    return await backupInitHandler(context, { recoveryFile: undefined, file: undefined, rotate: false });
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    const notes = [nextStep(`${coordinator()} backup init --recovery-file FILE`)];
+    return withUnmet({ document: undefined, table: undefined, notes }, [
+      `there is no recovery file: ${error.message}`,
+    ]);
+  }
 }
 
 function planText(

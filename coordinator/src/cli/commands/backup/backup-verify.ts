@@ -146,7 +146,7 @@ async function verifyBucket(
     notes: [
       ...absentKeyWarnings(Object.keys(backup.files)),
       ...(snapshot?.matchesKey === false
-        ? [`if the agents still have the previous key, first run: ${suggestedApplyCommand('cluster.yaml')}`]
+        ? [`if the agents still have the previous key, first run: ${suggestedApplyCommand()}`]
         : []),
       snapshot?.matchesKey === true && !isDiscarded && !snapshot.defective
         ? `to test a restore: ${coordinator()} snapshot verify s3:latest --recovery-file ${shellQuote(flags.recoveryFile!)}`

@@ -1,6 +1,6 @@
 /** `coordinator backup init` and `backup state`. */
 
-import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
+import { applyCommand, suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { type NextStep, nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
@@ -35,9 +35,9 @@ export async function backupInitHandler(
   context: CommandContext,
   request: CliOptions<'backup init'>,
 ): Promise<CommandView> {
-  const { recoveryFile, file } = request;
+  const { file } = request;
   const result = await initBackup(context, request);
-  const { cluster, outcome, recipient, hasBucket } = result;
+  const { cluster, outcome, recoveryFile, recipient, hasBucket } = result;
   const copies = await copyToAgents(context, cluster);
   const document = { kind: 'BackupInit', outcome, recoveryFile, recipient, copies: copiesDocument(copies) };
   const { name } = cluster.topology;
@@ -111,11 +111,10 @@ async function stepsAfterInit(
   lacksKey: boolean,
 ): Promise<NextStep[]> {
   const purpose = '   # gives the agents the public key';
-  if (file !== undefined)
-    return hasBucket ? [nextStep(`${coordinator()} apply -f ${shellQuote(file)}${purpose}`)] : [];
+  if (file !== undefined) return hasBucket ? [nextStep(`${applyCommand(file)}${purpose}`)] : [];
   if ((await readClusterRecord(cluster.state))?.completedAt === undefined)
     return [nextStep(`${coordinator()} bootstrap   # once the agents are installed`)];
-  return lacksKey ? [nextStep(`${suggestedApplyCommand('cluster.yaml')}${purpose}`)] : [];
+  return lacksKey ? [nextStep(`${suggestedApplyCommand()}${purpose}`)] : [];
 }
 
 export async function backupStateHandler(

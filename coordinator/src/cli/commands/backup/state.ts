@@ -1,6 +1,12 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { ignoreErrors } from '@etcd-agent/platform';
+import {
+  applyCommand,
+  printTopologyCommand,
+  suggestedTopologyFile,
+  withPackageOption,
+} from '../../../base/advice/apply-commands.js';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
@@ -30,7 +36,6 @@ import {
   writeStateExport,
 } from '../../../operations/backup/state/transfer-state.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
-import { readConvergeFile } from '../../../store/state/converge-file.js';
 import { backupKeyFile } from '../../../store/state/state-digest.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import { stateFilePaths } from '../../../store/state/state-files.js';
@@ -162,7 +167,6 @@ function viewOf(
   const { generation, newer, changes, silent, notes, conflict, previousFiles } = result;
   const unreachable = silent.map(({ failure }) => failure.parts.what);
   const newerCopies = result.newerCopies.map(({ holder }) => holder);
-  const topologyFile = shellQuote(readConvergeFile(stateDir) ?? 'cluster.yaml');
   return {
     document: {
       ...{ kind, state: stateDir, generation, newer, changes, unreachable, newerCopies },
@@ -177,9 +181,7 @@ function viewOf(
       ...notes,
       ...(previousFiles === undefined ? [] : [`the previous files are in ${previousFiles}`]),
       ...(result.hasNewTopology && !dryRun
-        ? [
-            `an older topology file would undo these changes; renew it: ${coordinator()} topology > ${topologyFile}`,
-          ]
+        ? [`an older topology file would undo these changes; renew it: ${printTopologyCommand()}`]
         : []),
       ...(newerCopies.length > 0
         ? choiceNotes(stateDir, result, dryRun)
@@ -264,8 +266,8 @@ function nextSteps(
     ];
   const nodes = silent.map(({ nodeAddress }) => nodeAddress.name);
   const replace = [
-    `${coordinator()} topology > cluster.yaml   # edit the address if it has changed`,
-    `${coordinator()} apply -f cluster.yaml --converge --package etcd-agent_*.deb`,
+    `${printTopologyCommand()}   # edit the address if it has changed`,
+    withPackageOption(applyCommand(suggestedTopologyFile())),
   ];
   return [
     `if ${nodes.join(', ')} is lost, replace it with a new host; if it returns instead, run: ${refresh}`,

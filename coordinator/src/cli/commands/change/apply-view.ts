@@ -1,9 +1,9 @@
 /** Formats the plan and result of `apply`. */
 
 import { failureTolerance } from '@etcd-agent/etcd';
+import { applyCommand, withPackageOption } from '../../../base/advice/apply-commands.js';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { type Warning, warning } from '../../../base/advice/warning.js';
 import { type CommandView, withUnmet } from '../../../base/view.js';
@@ -185,7 +185,7 @@ export function applyResultView(
       ),
       ...(missed.length === 0
         ? []
-        : [`then: ${coordinator()} apply -f ${shellQuote(file)}   # updates the remaining agents`]),
+        : [`then: ${applyCommand(file, '--no-converge')}   # updates the remaining agents`]),
       ...(waiting.length === 0
         ? []
         : [
@@ -202,5 +202,5 @@ function changeLines(changes: readonly TopologyDifference[]): string {
 }
 
 function nodeAddedAdvice({ node }: { readonly node: string }): string {
-  return `${coordinator()} install ${node} --package FILE, then ${coordinator()} bootstrap to add it to the cluster`;
+  return `${withPackageOption(`${coordinator()} install ${node}`)}, then ${coordinator()} bootstrap to add it to the cluster`;
 }

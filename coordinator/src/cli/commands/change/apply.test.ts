@@ -1,26 +1,22 @@
-/** The step that updates an outdated node, for an operator who uses `apply --converge`. */
+/** The step that updates an outdated node, for an operator who uses `apply`. */
 import { beforeEach, expect, it, vi } from 'vitest';
-import { setConvergeFile } from '../../../base/advice/apply-commands.js';
-import * as records from '../../../cluster/record/bootstrapped-record.js';
+import { setAppliedFile } from '../../../base/advice/apply-commands.js';
 import * as specs from '../../../cluster/specs/publish-specs.js';
 import { stepsOf, wiped } from '../../../cluster/status/testing/staged.js';
 import { replaceMemberChange } from '../../../operations/change/members/request-replacement.js';
-import * as convergeFile from '../../../store/state/converge-file.js';
-import { runningCluster, topologyOf } from '../../../testing/running-cluster.js';
+import { runningCluster } from '../../../testing/running-cluster.js';
 import { failedGuard } from '../../../testing/running-node.js';
-import { threeNodeTopology } from '../../../testing/topologies.js';
-import { applyHandler } from './apply.js';
 
 beforeEach(() => {
-  setConvergeFile('/home/admin/older.yaml');
-  return () => setConvergeFile(undefined);
+  setAppliedFile('/home/admin/older.yaml');
+  return () => setAppliedFile(undefined);
 });
 
 const missedChanges = [{ node: 'n2', subjects: ['healing'], lacksKeyPins: false }];
 
 it("status sends the stored topology, and not the operator's last file", () => {
   const stateDir = { exposedKeys: [], topologyFile: '/state/cluster.yaml' };
-  const step = /apply -f \/state\/cluster.yaml +#/;
+  const step = /apply -f \/state\/cluster.yaml --no-converge +#/;
   expect(stepsOf({}, { stateDir, missedChanges })).toMatch(step);
   expect(stepsOf({ n2: { ...wiped, view: { generation: 0 } } }, { stateDir })).toMatch(step);
 });
@@ -36,17 +32,6 @@ it('member replace sends the stored topology too', async () => {
     },
   });
   await expect(cluster.run(replaceMemberChange(cluster.context, 'n2'))).rejects.toMatchObject({
-    parts: { next: expect.stringContaining(`apply -f ${cluster.state.file('cluster.yaml')}  `) },
+    parts: { next: expect.stringContaining(`apply -f ${cluster.state.file('cluster.yaml')} --no-converge`) },
   });
-});
-
-it('applying the stored topology keeps the operator on the converge route', async () => {
-  const cluster = await runningCluster();
-  vi.spyOn(records, 'readEditedTopology').mockReturnValue(topologyOf(threeNodeTopology));
-  const forget = vi.spyOn(convergeFile, 'forgetConvergeFile').mockResolvedValue();
-  const apply = (file: string) => applyHandler(cluster.context, { file, remove: [], yes: true } as never);
-  await apply(cluster.state.file('cluster.yaml'));
-  expect(forget).not.toHaveBeenCalled();
-  await apply('edited.yaml');
-  expect(forget).toHaveBeenCalledOnce();
 });

@@ -1,10 +1,8 @@
-/** Implements `coordinator apply -f FILE`. */
+/** Implements `coordinator apply -f FILE --no-converge`. */
 
 import { resolve } from 'node:path';
-import { setConvergeFile } from '../../../base/advice/apply-commands.js';
+import { applyCommand, setAppliedFile } from '../../../base/advice/apply-commands.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { shellQuote } from '../../../base/advice/shell-quote.js';
-import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { readEditedTopology, readLostClusterRecord } from '../../../cluster/record/bootstrapped-record.js';
@@ -17,7 +15,7 @@ import {
   readdressMsMax,
 } from '../../../operations/change/readdress/readdress-change.js';
 import { declinedFailure, formatNumberedSteps, runChange } from '../../../operations/runner/run-change.js';
-import { forgetConvergeFile } from '../../../store/state/converge-file.js';
+import { rememberAppliedFile } from '../../../store/state/applied-file.js';
 import type { ParsedTopology } from '../../../store/topology/read.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { rebuildSteps } from '../recovery/rebuild.js';
@@ -33,7 +31,7 @@ export async function applyHandler(
 ): Promise<CommandView> {
   const { file, remove, noRestart, disconnectClients, dryRun, yes } = flags;
   const reading = readEditedTopology(file, context.stateDir);
-  setConvergeFile(undefined);
+  setAppliedFile(resolve(file));
   if (!dryRun && (await isReaddressingTo(context.stateDir, reading.topology)))
     return resumeRestore(context, readdressMsMax);
   const request = {
@@ -45,11 +43,11 @@ export async function applyHandler(
     restartsPending: yes || context.terminal.prompt !== undefined,
   };
   const options = [
+    noRestart ? '--no-restart' : '--no-converge',
     ...(remove.length === 0 ? [] : ['--remove', ...remove]),
-    ...(noRestart ? ['--no-restart'] : []),
     ...(disconnectClients ? ['--disconnect-clients'] : []),
   ];
-  const resume = [coordinator(), 'apply -f', ...[resolve(file), ...options].map(shellQuote)].join(' ');
+  const resume = applyCommand(resolve(file), ...options);
   const outcome = await runChange(
     context,
     withAuthenticationKey(
@@ -64,9 +62,7 @@ export async function applyHandler(
   if (plan.kind === 'readdress') return readdress(context, reading, flags);
   if (outcome.kind !== 'done')
     return applyPlanView(plan, observed, request, { notes: outcome.notes, exitCode: flags.exitCode });
-  // `status` prints the stored topology on both routes, so applying it selects neither.
-  if (resolve(file) !== observed.cluster.state.file('cluster.yaml'))
-    await forgetConvergeFile(context.stateDir);
+  await rememberAppliedFile(context.stateDir, file);
   if (plan.kind !== 'store') {
     const view = await withRenewalTimerNote(context, applyResultView(plan, observed, outcome.result!, file));
     const nodes = [...remove, ...plan.dropped];
@@ -88,8 +84,8 @@ async function readdress(
   reading: ParsedTopology,
   flags: CliOptions<'apply'>,
 ): Promise<CommandView> {
-  const consent = flags.yes ? ` --yes --confirm ${reading.topology.name}` : '';
-  const resume = `${coordinator()} apply -f ${shellQuote(resolve(flags.file))}${consent}`;
+  const consent = flags.yes ? ['--yes', '--confirm', reading.topology.name] : [];
+  const resume = applyCommand(resolve(flags.file), '--no-converge', ...consent);
   const outcome = await runChange(
     context,
     readdressChange(context, { reading, resume, timeoutMs: readdressMsMax }),

@@ -1,9 +1,8 @@
-/** `coordinator apply -f FILE --converge`. */
+/** `coordinator apply -f FILE`. */
 
 import { resolve } from 'node:path';
-import { setConvergeFile, suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
+import { setAppliedFile, suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -23,9 +22,11 @@ import {
 import type { ConvergeRequest } from '../../../operations/converge/request.js';
 import { runStages, type StagedOutcome } from '../../../operations/runner/run-stages.js';
 import { isRenewalDue } from '../../../operations/security/certificates/renew.js';
-import { readPackageFiles } from '../../../operations/setup/install-agent/package-files.js';
+import { readAgentPackages } from '../../../operations/setup/install-agent/package-files.js';
 import { checkedSshOptions, resolveInstallTargets } from '../../../operations/setup/install-agent/targets.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
+import { findRecoveryFile } from '../../../store/state/recovery-file-path.js';
+import { StateDir } from '../../../store/state/state-dir.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { healthExitCode } from '../../output/members.js';
@@ -60,12 +61,35 @@ export async function convergeHandler(
   const members = isConverged
     ? (await (await openMaintenanceContext(context.stateDir)).observe()).members
     : [];
-  const result = withUnmet(convergeView(outcome, subject, members, flags), unmet);
-  if (!isConverged || flags.dryRun) return result;
+  const unreported = unmet.filter((text) => !outcome.plan.skipped.includes(text));
+  const result = withUnmet(convergeView(outcome, subject, members, flags), unreported);
+  if (flags.dryRun) return result;
+  const view = isConverged ? await finishConverge(context, flags, outcome, result) : result;
+  return { ...view, notes: [...(view.notes ?? []), ...(await keyNotes(context, request, outcome))] };
+}
+
+/** Also covers a file that an interrupted run has written. */
+async function keyNotes(
+  { stateDir }: CommandContext,
+  { reading }: ConvergeRequest,
+  { plan, done }: StagedOutcome<ConvergePlan>,
+): Promise<string[]> {
+  const isDue = plan.stages.slice(0, done).some(({ name }) => name === 'backup-key' || name === 'bootstrap');
+  const file = isDue ? await findRecoveryFile(StateDir.unchecked(stateDir)) : undefined;
+  return file === undefined ? [] : recoveryFileNotes(file, reading.topology.snapshots?.s3 !== undefined);
+}
+
+/** Completes the revocations and renewals that are due. */
+async function finishConverge(
+  context: CommandContext,
+  flags: CliOptions<'apply'>,
+  outcome: StagedOutcome<ConvergePlan>,
+  result: CommandView,
+): Promise<CommandView> {
   const noted = await withRenewalTimerNote(context, result);
   const removal = {
     nodes: [...new Set([...flags.remove, ...outcome.plan.dropped])],
-    yes: flags.yes || outcome.done > 0,
+    yes: flags.yes || (outcome.done > 0 && !outcome.plan.confirmation.isOptional),
     disconnectClients: flags.disconnectClients,
   };
   const view = await withRemovedNodesRevoked(context, noted, removal);
@@ -85,9 +109,9 @@ async function requestOf(flags: CliOptions<'apply'>, stateDir: string): Promise<
     ...(remove.length === 0 ? [] : ['--remove', ...remove]),
     ...(disconnectClients ? ['--disconnect-clients'] : []),
     ...(flags.yes && !dryRun ? ['--yes'] : []),
-    ...(flags.yes && !dryRun && flags.confirm !== undefined ? ['--confirm', flags.confirm] : []),
+    ...(!dryRun && flags.confirm !== undefined ? ['--confirm', flags.confirm] : []),
   ];
-  setConvergeFile(resolve(file), words);
+  setAppliedFile(resolve(file), words);
   const reading = readEditedTopology(file, stateDir);
   return {
     file,
@@ -101,7 +125,7 @@ async function requestOf(flags: CliOptions<'apply'>, stateDir: string): Promise<
     canary: canary === undefined ? undefined : { node: canary, soakMs },
     targets: resolveInstallTargets(nodeAddressesOf(reading.topology), [], flags.hosts),
     settings: { options: checkedSshOptions(flags.sshOptions), configFile: flags.sshConfig, user: flags.user },
-    packages: await readPackageFiles(flags.packages),
+    packages: await readAgentPackages(flags.packages),
     resume: suggestedApplyCommand(),
   };
 }
@@ -134,18 +158,10 @@ function convergeView(
     cluster,
     ...stagesDocument(outcome),
     removed: plan.removed,
+    recoveryFile: plan.stages.find((stage) => stage.name === 'backup-key')?.recoveryFile ?? null,
     warnings: warningsOf(plan, subject),
   };
-  const hasBucket = reading.topology.snapshots?.s3 !== undefined;
-  const keyNotes = plan.stages
-    .slice(0, done)
-    .flatMap((stage) =>
-      stage.name === 'backup-key' ? recoveryFileNotes(stage.recoveryFile, hasBucket) : [],
-    );
-  if (outcome.kind === 'failed') {
-    const view = failedStageView(outcome, resume);
-    return { ...view, document, notes: [...keyNotes, ...view.notes] };
-  }
+  if (outcome.kind === 'failed') return { ...failedStageView(outcome, resume), document };
   if (done < plan.stages.length)
     return {
       document,
@@ -166,10 +182,6 @@ function convergeView(
       ...(done === 0 ? warningsOf({ ...plan, skipped: [] }, subject) : []),
       ...down.map(({ node, why }) => `${node} is not healthy: ${why}`),
       ...plan.stages.flatMap((stage) => (stage.name === 'apply' ? pkiNotes(stage.apply.plan) : [])),
-      ...keyNotes,
-      ...(plan.stages[0]?.name === 'init' && keyNotes.length === 0
-        ? [`back up the state directory: ${refusalAdvice.noRecoveryFile().next}`]
-        : []),
       ...(done > 0 || down.length > 0 ? [nextStep(`${coordinator()} status`)] : []),
     ],
   };

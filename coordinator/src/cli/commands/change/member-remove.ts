@@ -1,6 +1,6 @@
 /** `coordinator member remove NODE`: removes a member after confirmation and reports the outcome. */
 
-import { suggestedReplaceCommand } from '../../../base/advice/apply-commands.js';
+import { suggestedInstallCommand } from '../../../base/advice/apply-commands.js';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -133,7 +133,7 @@ function notesOf(outcome: MemberRemovalOutcome): OutputNote[] {
       return [
         ...notNotified(node, outcome.published),
         `${node} will stay out of the cluster until you run: ${coordinator()} member replace ${node}`,
-        `if its host is lost, set up a new one, and run instead: ${suggestedReplaceCommand()}`,
+        `if its host is lost, set up a new one, and run instead: ${suggestedInstallCommand()}`,
       ];
     case 'stillThere':
       return [

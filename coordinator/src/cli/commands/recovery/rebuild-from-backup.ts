@@ -1,6 +1,5 @@
 /** `coordinator rebuild --recovery-file`: restores a lost cluster on new hosts, under one plan. */
 
-import { setConvergeFile } from '../../../base/advice/apply-commands.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
@@ -35,7 +34,7 @@ import type { RebuildRequest } from '../../../operations/rebuild/request.js';
 import { patroniResumeNotes } from '../../../operations/recovery/locks/plan/lock-report.js';
 import { missingCoordinatorFiles } from '../../../operations/recovery/lost-hosts/rebuild-change.js';
 import { runStages, type StagedOutcome } from '../../../operations/runner/run-stages.js';
-import { readPackageFiles } from '../../../operations/setup/install-agent/package-files.js';
+import { readAgentPackages } from '../../../operations/setup/install-agent/package-files.js';
 import { checkedSshOptions } from '../../../operations/setup/install-agent/targets.js';
 import { loggedActions } from '../../../store/audit/logged-actions.js';
 import { StateDir } from '../../../store/state/state-dir.js';
@@ -50,8 +49,6 @@ export async function rebuildFromBackupHandler(
   flags: CliOptions<'rebuild'>,
 ): Promise<CommandView> {
   const { stateDir } = context;
-  // `apply --converge` cannot finish a rebuild, so no advice may suggest it.
-  setConvergeFile(undefined);
   const request = await requestOf(flags);
   // A refusal suggests another snapshot by replacing this argument.
   pinRerunOption('--from', `s3:${request.snapshot}`);
@@ -104,7 +101,7 @@ async function requestOf(flags: CliOptions<'rebuild'>): Promise<RebuildRequest> 
     recoveryFile,
     snapshot: source.name,
     settings: { options: checkedSshOptions(flags.sshOptions), configFile: flags.sshConfig, user: flags.user },
-    packages: await readPackageFiles(flags.packages),
+    packages: await readAgentPackages(flags.packages),
     resume: `${rerunCommandWithoutDryRun()}${isUnattended ? ` --yes --confirm ${shellQuote(confirm)}` : ''}`,
   };
 }

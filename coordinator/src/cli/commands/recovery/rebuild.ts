@@ -1,6 +1,12 @@
 /** `coordinator rebuild`: prepares the state directory for restoring a lost cluster on new hosts. */
 
 import { existsSync } from 'node:fs';
+import {
+  applyCommand,
+  printTopologyCommand,
+  suggestedTopologyFile,
+  withPackageOption,
+} from '../../../base/advice/apply-commands.js';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator, rerunCommandWithoutDryRun } from '../../../base/advice/suggested-commands.js';
@@ -39,11 +45,13 @@ export async function rebuildHandler(
       ...missing.map(({ key, path }) =>
         warning('existing', `${path} does not exist on this host; create it, or change ${key}`),
       ),
-      `to change addresses or paths: ${coordinator()} topology > cluster.yaml, edit the file, then ${coordinator()} apply -f cluster.yaml`,
+      `to change addresses or paths: ${printTopologyCommand()}, edit the file, then ${applyCommand(suggestedTopologyFile(), '--no-converge')}`,
       ...rebuildSteps(cluster),
       ...(cluster.topology.snapshots?.s3 === undefined
         ? []
-        : [`or run all these steps at once: ${coordinator()} rebuild --recovery-file FILE --package FILE`]),
+        : [
+            `or run all these steps at once: ${withPackageOption(`${coordinator()} rebuild --recovery-file FILE`)}`,
+          ]),
     ],
   };
 }
@@ -53,7 +61,7 @@ export function rebuildSteps({ state, topology }: Cluster): OutputNote[] {
   const { install } = topology.etcd;
   const lacksEtcd = install?.from === 'file' && !existsSync(state.file('etcd', install.sha256));
   return [
-    nextStep(`${coordinator()} install --package FILE   # without ssh: ${coordinator()} token NODE`),
+    nextStep(`${withPackageOption(`${coordinator()} install`)}   # without ssh: ${coordinator()} token NODE`),
     ...(lacksEtcd ? [`then: ${refusalAdvice.etcdFileLost().next}`] : []),
     `then: ${coordinator()} bootstrap`,
     `then: ${refusalAdvice.restoreRebuilt({ hasS3: topology.snapshots?.s3 !== undefined, hasLog: topology.snapshots?.continuous }).next}`,

@@ -1,5 +1,7 @@
 /** Reports where the files of a destroyed cluster are, and how to restore or delete them. */
+
 import type { DestroyedNode } from '@etcd-agent/protocol';
+import { withPackageOption } from '../../../base/advice/apply-commands.js';
 import { nextStep, type OutputNote } from '../../../base/advice/next-step.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
@@ -140,7 +142,7 @@ function bucketLines(bucket: string, recoveryFile: string | null, command: strin
   const file = recoveryFile === null ? 'FILE' : shellQuote(recoveryFile);
   return [
     ...section(`The backups in ${bucket} were left unchanged. To rebuild this cluster from them:`, [
-      `${command} rebuild --recovery-file ${file} --credentials-file FILE --package etcd-agent_*.deb`,
+      withPackageOption(`${command} rebuild --recovery-file ${file} --credentials-file FILE`),
     ]),
     'A new cluster with the same name needs another snapshots.s3.prefix in its topology file.',
   ];

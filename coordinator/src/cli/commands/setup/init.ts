@@ -1,8 +1,8 @@
 /** `coordinator init`. */
 
+import { applyCommand, withPackageOption } from '../../../base/advice/apply-commands.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -21,7 +21,7 @@ export async function initHandler(
   const nodes = topology.nodes.map(({ name }) => name);
   return {
     document: { kind: 'Init', cluster: topology.name, state: stateDir, nodes, warnings },
-    table: `Cluster ${topology.name} initialized in ${stateDir}: 3 CAs, ${nodes.length} nodes. Back up the state directory: ${coordinator()} backup init --recovery-file FILE`,
+    table: `Cluster ${topology.name} initialized in ${stateDir}: 3 CAs, ${nodes.length} nodes. Back up the state directory: ${coordinator()} backup init`,
     notes: [
       ...warnings.map(({ where, path, message }) => warning('requested', `${where}: ${path} ${message}`)),
       ...(inspectedClusterId(reading) === undefined
@@ -32,10 +32,10 @@ export async function initHandler(
             `then: ${coordinator()} bootstrap`,
           ]
         : [
-            nextStep(`${coordinator()} install --package FILE`),
+            nextStep(withPackageOption(`${coordinator()} install`)),
             `then, ${refusalAdvice.keepRunningCluster().next}`,
           ]),
-      `to change the topology, edit ${file}, then: ${coordinator()} apply -f ${shellQuote(file)}`,
+      `to change the topology, edit ${file}, then: ${applyCommand(file, '--no-converge')}`,
     ],
   };
 }

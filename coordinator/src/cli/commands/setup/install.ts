@@ -1,4 +1,5 @@
 /** `coordinator install [NODE...]`. */
+
 import { resolve } from 'node:path';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
@@ -6,12 +7,13 @@ import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
+import { enrolledNodes } from '../../../cluster/link/node-records.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
 import { runChange } from '../../../operations/runner/run-change.js';
 import type { InstallTarget } from '../../../operations/setup/install-agent/context.js';
 import { installAgentsChange } from '../../../operations/setup/install-agent/install-agents.js';
 import { manualInstallInstructions } from '../../../operations/setup/install-agent/manual.js';
-import { readPackageFiles } from '../../../operations/setup/install-agent/package-files.js';
+import { readAgentPackages } from '../../../operations/setup/install-agent/package-files.js';
 import type { DesiredHostState } from '../../../operations/setup/install-agent/plan/plan.js';
 import { checkedSshOptions, resolveInstallTargets } from '../../../operations/setup/install-agent/targets.js';
 import type { CliOptions } from '../../definitions/index.js';
@@ -27,7 +29,13 @@ export async function installHandler(
   const targets = resolveInstallTargets(cluster.nodeAddresses, names, flags.hosts);
   const options = checkedSshOptions(flags.sshOptions);
   const source = await sourceOf(flags);
-  if (flags.manual) return manual(targets, source, flags.replacesCoordinator);
+  if (flags.manual) {
+    const enrolled = await enrolledNodes(
+      cluster.state,
+      targets.map(({ nodeAddress }) => nodeAddress.name),
+    );
+    return manual(targets, source, flags.replacesCoordinator, enrolled);
+  }
   const settings = { options, configFile: flags.sshConfig, user: flags.user };
   const outcome = await context.cancellation.abortable((signal) =>
     runChange(
@@ -80,27 +88,30 @@ async function sourceOf({
   packages,
   repository,
 }: CliOptions<'install'>): Promise<DesiredHostState['source']> {
-  if (repository === packages.length > 0) {
+  const files = repository ? [] : await readAgentPackages(packages);
+  if (repository ? packages.length > 0 : files.length === 0) {
     throw new Failure({
       exit: 'usage',
       what: repository
         ? '--package and --repo are mutually exclusive'
-        : 'either --package or --repo is required',
+        : 'this coordinator contains no agent package, so either --package or --repo is required',
       next: `${coordinator()} install --package FILE.deb --package FILE.rpm, or use --repo if the hosts have a repository that provides etcd-agent`,
     });
   }
-  return repository ? { kind: 'repository' } : { kind: 'files', files: await readPackageFiles(packages) };
+  return repository ? { kind: 'repository' } : { kind: 'files', files };
 }
 
 function manual(
   targets: readonly InstallTarget[],
   source: DesiredHostState['source'],
   replacesCoordinator: boolean,
+  enrolled: ReadonlyMap<string, unknown>,
 ): CommandView {
   const text = manualInstallInstructions(
     targets.map(({ nodeAddress }) => nodeAddress),
     source,
     replacesCoordinator,
+    enrolled,
   );
   return {
     document: {

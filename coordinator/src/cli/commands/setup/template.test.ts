@@ -3,6 +3,7 @@ import type { Failure } from '../../../base/failure.js';
 import { parseTopology } from '../../../store/topology/read.js';
 import type { TemplateApplication } from '../../../store/topology/short-template.js';
 import { topologyTemplate } from '../../../store/topology/template.js';
+import { parseTemplateNodes } from '../../../store/topology/template-nodes.js';
 import { templateHandler } from './template.js';
 
 const three = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
@@ -144,5 +145,10 @@ it('a topology file with a user in an address names the user too', () => {
     expect.objectContaining({
       parts: expect.objectContaining({ where: [expect.stringContaining('remove the user "root@"')] }),
     }),
+  );
+});
+it('a list of hosts may have Windows line ends and blank lines', () => {
+  expect(parseTemplateNodes(['10.0.0.1\r', '\r', 'db=10.0.0.2\r'])).toEqual(
+    parseTemplateNodes(['10.0.0.1', 'db=10.0.0.2']),
   );
 });

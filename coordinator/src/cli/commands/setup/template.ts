@@ -1,6 +1,7 @@
 /** `coordinator template`: prints a topology for the given addresses, the annotated example or the JSON schema. */
 
 import { nameSchema } from '@etcd-agent/protocol';
+import { applyCommand, withPackageOption } from '../../../base/advice/apply-commands.js';
 import { nextStep } from '../../../base/advice/next-step.js';
 import { coordinator, rerunCommandWithOption } from '../../../base/advice/suggested-commands.js';
 import { warning } from '../../../base/advice/warning.js';
@@ -52,7 +53,7 @@ export async function templateHandler(
 }
 
 function templateView(text: string, then: string, warnings: readonly string[]): CommandView {
-  const apply = `${coordinator()} apply -f cluster.yaml --converge --package FILE --recovery-file recovery.txt`;
+  const apply = withPackageOption(applyCommand('cluster.yaml'));
   return {
     document: { kind: 'TopologyTemplate', text },
     table: text.trimEnd(),

@@ -3,8 +3,8 @@
  * applying an outdated copy would revert later changes.
  */
 
+import { applyCommand, suggestedTopologyFile } from '../../../base/advice/apply-commands.js';
 import { nextStep } from '../../../base/advice/next-step.js';
-import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { CommandView } from '../../../base/view.js';
 import { openCluster } from '../../../cluster/record/open-cluster.js';
@@ -18,7 +18,7 @@ export async function topologyHandler({ stateDir }: CommandContext): Promise<Com
     table: normalizeOldFormatLineEnds(text).trimEnd(),
     notes: [
       nextStep(
-        `save the output as cluster.yaml, edit it, then ${coordinator()} apply -f cluster.yaml --converge`,
+        `save the output as ${suggestedTopologyFile()}, edit it, then ${applyCommand(suggestedTopologyFile())}`,
       ),
     ],
   };

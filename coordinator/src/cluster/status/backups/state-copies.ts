@@ -1,11 +1,12 @@
 /** Collects what the state directory knows about its copies outside the bucket. */
+
 import { dirname, join } from 'node:path';
-import { FileError, ignoreErrors } from '@etcd-agent/platform';
 import type { StateVersion } from '@etcd-agent/protocol';
 import { localDisk } from '../../../base/local-disk.js';
 import { readBackupKey } from '../../../store/state/backup-key.js';
 import { readLocalReceipt } from '../../../store/state/local-receipt.js';
 import { type ComparedCopy, planPush } from '../../../store/state/plan/plan-sync.js';
+import { findRecoveryFile } from '../../../store/state/recovery-file-path.js';
 import { stateDigest, stateVersionsFile } from '../../../store/state/state-digest.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { readDigestedFiles } from '../../../store/state/state-files.js';
@@ -36,9 +37,7 @@ export async function gatherStateCopyFacts(
   const files = await readDigestedFiles(state);
   const digest = stateDigest(files);
   const key = await readBackupKey(state);
-  const { exported, recoveryFile } = await readLocalReceipt(state);
-  const isInPlace =
-    key !== undefined && recoveryFile !== undefined && (await contains(recoveryFile, key.recipient));
+  const { exported } = await readLocalReceipt(state);
   const labelled = labels.map((version) => ({ holder: '', copy: { kind: 'known', version } as const }));
   const find = async () =>
     (await findNewerCopies(cluster)).newer.map(({ holder, relation }) => ({ holder, relation }));
@@ -49,16 +48,10 @@ export async function gatherStateCopyFacts(
     isExported: exported === digest,
     hasAgentCopies: key !== undefined && stateVersionsFile in files,
     newer: mayBeOutdated ? await (session?.recent(`newer copies ${digest}`, find) ?? find()) : [],
-    recoveryFile: isInPlace ? recoveryFile : undefined,
+    recoveryFile: await findRecoveryFile(state),
   };
 }
 
 async function isPlayground({ path }: StateDir): Promise<boolean> {
   return (await localDisk.files.stat(join(dirname(path), 'playground.json'))).kind === 'file';
-}
-
-async function contains(file: string, text: string): Promise<boolean> {
-  const { files } = localDisk;
-  const read = async () => ((await files.stat(file)).kind === 'file' ? files.readText(file) : '');
-  return (await read().catch(ignoreErrors(FileError)))?.includes(text) ?? false;
 }

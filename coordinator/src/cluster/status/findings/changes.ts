@@ -11,7 +11,7 @@ import {
   type Severity,
   taskAction,
 } from '@etcd-agent/protocol';
-import { suggestedAgentUpgradeCommand, suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
+import { suggestedApplyCommand, suggestedInstallCommand } from '../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { runningVersions } from '../../agents/plan/versions.js';
 import { tolerableNodeFailures } from '../../members/plan/operation-quorum.js';
@@ -47,7 +47,7 @@ export function findUnfinishedChange(summary: ClusterSummary, isCause = false): 
       }),
     ];
   const upgrade = findUnfinishedUpgrade(summary, isCause ? outageSeverity(summary) : 'note');
-  if (unfinished === undefined) return upgrade;
+  if (unfinished === undefined) return [...upgrade, ...findUnfinishedJoin(summary)];
   const isHarmless =
     !(isCause && upgrade.length > 0) &&
     !isPartlyApplied(unfinished, record) &&
@@ -59,6 +59,22 @@ export function findUnfinishedChange(summary: ClusterSummary, isCause = false): 
       detail: upgrade[0]?.cause,
       consequence: 'It has not reached every node',
       actions: advisedActions(unfinished.next),
+    }),
+  ];
+}
+
+function findUnfinishedJoin({ record, facts }: ClusterSummary): ClusterProblem[] {
+  const nodes = record?.replaces.map(({ node }) => node) ?? [];
+  if (nodes.length === 0 || facts.runningCommand !== undefined) return [];
+  return [
+    problemOf('changeUnfinished', {
+      nodes,
+      severity: 'note',
+      cause: 'unfinished change: the replacement or addition of the host',
+      consequence: 'Members cannot restart until it is finished',
+      actions: [
+        commandAction(suggestedApplyCommand(), "resumes it; with the previous host's address, undoes it"),
+      ],
     }),
   ];
 }
@@ -125,11 +141,7 @@ export function findDifferentBuilds({ agents, facts, isWhole }: ClusterSummary):
         : 'An older coordinator cannot show or use all that the agents report',
       actions: [
         isCurrent
-          ? taskAction(
-              [],
-              'with the newer agent package for each kind of host, run',
-              suggestedAgentUpgradeCommand(),
-            )
+          ? commandAction(suggestedInstallCommand(), 'upgrades the agents')
           : taskAction([], `install etcd-coordinator ${newest} on this host`),
       ],
     }),

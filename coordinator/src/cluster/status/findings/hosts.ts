@@ -1,6 +1,7 @@
 /** Explains why the coordinator cannot use a node's agent. A failed connection is evidence only about its own route. */
 
 import {
+  type Action,
   type Actions,
   commandAction,
   conditional,
@@ -11,7 +12,8 @@ import {
   taskAction,
 } from '@etcd-agent/protocol';
 import { checkLinkAdvice, checkMtuAdvice } from '../../../base/advice/advice.js';
-import { suggestedApplyCommand, suggestedReplaceCommand } from '../../../base/advice/apply-commands.js';
+import { suggestedApplyCommand, suggestedInstallCommand } from '../../../base/advice/apply-commands.js';
+import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { reenrolAdvice, upgradeOldAgentsCommand } from '../../link/dial-error.js';
 import { type ClusterSummary, namesOf } from '../cluster-summary.js';
 import { hasHostFault, type NodeState } from '../node-states.js';
@@ -31,6 +33,7 @@ const descriptions = {
         'if they have new addresses',
         editTopology({ apply: suggestedApplyCommand() }, 'set those'),
       ),
+      movedByColleague(),
       conditional('if they are all lost', taskAction([], 'follow docs/guides/lost-cluster.md')),
     ],
   }),
@@ -132,13 +135,27 @@ function hostProblemId(
   return failure.kind === 'refused' ? 'agentDown' : 'agentUnreachable';
 }
 
-function describeHostDown(nodes: Nodes, { ifHostsAreLost }: Outage): Description {
+function movedByColleague(): Action {
+  return conditional(
+    'if a colleague has moved the cluster',
+    advisedActions(refusalAdvice.clusterMoved().next)[0],
+  );
+}
+
+function describeHostDown(nodes: Nodes, { ifHostsAreLost, severity, isReplaceable }: Outage): Description {
   const names = namesOf(nodes).join(', ');
   const readdress = conditional(
     nodes.length === 1 ? 'if the host has a new address' : 'if the hosts have new addresses',
     editTopology({ apply: suggestedApplyCommand() }, 'correct that'),
   );
-  const alternatives = [readdress, ...ifHostsAreLost];
+  // The command that replaces a host also corrects its address.
+  const alternatives = isReplaceable
+    ? ifHostsAreLost
+    : [
+        readdress,
+        ...ifHostsAreLost,
+        ...(severity === 'critical' && ifHostsAreLost.length === 0 ? [movedByColleague()] : []),
+      ];
   if (nodes.every(({ failure }) => failure?.kind === 'refused'))
     return {
       cause: 'the host is up, but etcd-agent is not running and etcd does not respond',
@@ -189,7 +206,7 @@ function describeUnresponsiveAgent(nodes: Nodes): Description {
 
 function replaceHost(node: string): Actions {
   return [
-    commandAction(suggestedReplaceCommand()),
+    commandAction(suggestedInstallCommand()),
     conditional('without ssh', taskAction([], reenrolAdvice(node, ' --replace'))),
   ];
 }

@@ -12,7 +12,6 @@ import {
 } from '@etcd-agent/protocol';
 import { problemOfWait } from '../../../base/advice/advice.js';
 import { resendTopologyCommand, suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
-import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { type ClusterSummary, namesOf } from '../cluster-summary.js';
 import type { NodeState } from '../node-states.js';
@@ -125,7 +124,7 @@ function findUnconfiguredNodes({ nodes, facts }: ClusterSummary, { severity }: O
   // Resuming the change configures its nodes.
   if (affected.length === 0 || facts.unfinished !== undefined) return [];
   const storedFile = facts.stateDir?.topologyFile;
-  // `apply --converge` also bootstraps a node that has yet to join.
+  // `apply` also bootstraps a node that has yet to join.
   const isJoining = facts.record?.replaces.some(({ node }) => namesOf(affected).includes(node));
   return [
     problemOf('nodeUnconfigured', {
@@ -135,9 +134,7 @@ function findUnconfiguredNodes({ nodes, facts }: ClusterSummary, { severity }: O
       consequence: 'It neither starts nor repairs the member',
       actions: [
         commandAction(
-          isJoining
-            ? suggestedApplyCommand(shellQuote(storedFile ?? 'FILE'))
-            : resendTopologyCommand(storedFile),
+          isJoining ? suggestedApplyCommand(storedFile) : resendTopologyCommand(storedFile),
           'sends the configuration',
         ),
       ],

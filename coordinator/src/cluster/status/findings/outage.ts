@@ -8,7 +8,7 @@ import {
   type MemberFinding,
   type Severity,
 } from '@etcd-agent/protocol';
-import { suggestedReplaceCommand } from '../../../base/advice/apply-commands.js';
+import { suggestedInstallCommand } from '../../../base/advice/apply-commands.js';
 import { type ClusterSummary, namesOf } from '../cluster-summary.js';
 import type { NodeState } from '../node-states.js';
 import { coordinatorAction } from './actions.js';
@@ -26,6 +26,8 @@ export interface Outage {
   readonly releasable?: readonly string[];
   /** The step if the hosts that are down do not return. Empty if every command would refuse. */
   readonly ifHostsAreLost: readonly Action[];
+  /** Whether that step is a replacement. */
+  readonly isReplaceable?: boolean;
 }
 
 /** Offers `recover` under its own preconditions: no quorum, too few voters with data, and every missing host named. */
@@ -40,8 +42,11 @@ export function assessOutage(summary: ClusterSummary, faults: readonly MemberFin
   const missing = nodes.filter(({ failure }) => failure !== undefined && failure.kind !== 'tooOld');
   const impact = { severity: outageSeverity(summary), consequence: outageConsequence(summary), needed };
   if (facts.operation !== undefined) return { ...impact, recovery: undefined, ifHostsAreLost: [] };
-  if (hasQuorum)
-    return { ...impact, recovery: smallClusterRepair(summary, faults), ifHostsAreLost: removal(summary) };
+  if (hasQuorum) {
+    const ifHostsAreLost = replacement(summary);
+    const recovery = smallClusterRepair(summary, faults);
+    return { ...impact, recovery, ifHostsAreLost, isReplaceable: ifHostsAreLost.length > 0 };
+  }
   if (availability !== 'noQuorum') return { ...impact, recovery: undefined, ifHostsAreLost: [] };
   const without = missing.length === 0 ? '' : ` --without ${namesOf(missing).join(' ')}`;
   const recover = coordinatorAction(
@@ -72,19 +77,14 @@ export function outageConsequence({
   return `The other members serve${tolerates === 0 ? ', but cannot survive another failure' : ''}`;
 }
 
-function removal({ nodes, record, quorum: { voters, healthy } }: ClusterSummary): Action[] {
+function replacement({ nodes, record, quorum: { voters, healthy } }: ClusterSummary): Action[] {
   // A member that other hosts still reach is not lost.
   const lost = nodes.filter((node) => isHostDown(node) && node.reachedBy.length === 0);
   if (lost.length === 0 || healthy < quorum(voters) || record?.adoption !== undefined) return [];
-  const commands = lost.map(({ name }) => `member remove ${name}`);
   return [
     conditional(
-      ifLost(lost),
-      commandAction(suggestedReplaceCommand(), 'after reinstalling it, or with a new address in the file'),
-    ),
-    conditional(
-      `${ifLost(lost)} and no new one is ready`,
-      coordinatorAction(commands, 'the cluster continues with fewer nodes'),
+      `${ifLost(lost)} or ${lost.length === 1 ? 'has a new address' : 'have new addresses'}`,
+      commandAction(suggestedInstallCommand(), 'after reinstalling it, or correcting the file'),
     ),
   ];
 }

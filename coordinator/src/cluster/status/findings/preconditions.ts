@@ -1,7 +1,7 @@
 /** Problems that make the rest of the diagnosis unreliable, and therefore replace it. */
 
 import { conditional, problemOf, taskAction } from '@etcd-agent/protocol';
-import { suggestedStageCommand } from '../../../base/advice/apply-commands.js';
+import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { type ClusterSummary, isPartlyAdopted } from '../cluster-summary.js';
@@ -20,6 +20,7 @@ export function findPrecondition(
   if (trust.stateOutdated) return [outdatedCa(summary)];
   if (summary.isQuorumDisputed) return [disputedQuorumProblem(summary)];
   // The hosts may only have moved, unless the agents' newer addresses show no quorum either.
+  if (facts.stale !== undefined && 'retired' in facts.stale) return [movedCluster(facts.stale.retired)];
   if (facts.stale !== undefined)
     return [...(availability === 'noQuorum' ? hosts : []), staleState(facts.stale)];
   if (record === undefined) return [...hosts, notBootstrapped(summary)];
@@ -52,7 +53,7 @@ function outdatedCa(summary: ClusterSummary): ClusterProblem {
 function staleState({
   generation,
   agentGeneration,
-}: NonNullable<ClusterSummary['facts']['stale']>): ClusterProblem {
+}: Record<'generation' | 'agentGeneration', number>): ClusterProblem {
   const { cause, next } = refusalAdvice.stateStale();
   return problemOf('stateStale', {
     severity: 'warning',
@@ -63,8 +64,17 @@ function staleState({
   });
 }
 
+function movedCluster(retired: readonly string[]): ClusterProblem {
+  return problemOf('stateStale', {
+    severity: 'warning',
+    cause: `this state directory is outdated: another one has removed ${retired.join(', ')} from the cluster`,
+    consequence: 'It does not know the current hosts',
+    actions: advisedActions(refusalAdvice.clusterMoved().next),
+  });
+}
+
 function notBootstrapped({ facts, agents }: ClusterSummary): ClusterProblem {
-  const [bootstrap] = advisedActions(facts.unfinished?.next ?? suggestedStageCommand('bootstrap'));
+  const [bootstrap] = advisedActions(facts.unfinished?.next ?? suggestedApplyCommand());
   const isRunning = agents.some(({ state }) => state === 'active');
   const adopt = conditional(
     'to keep the etcd cluster that runs on these hosts',

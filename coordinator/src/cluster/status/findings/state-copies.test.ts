@@ -16,7 +16,7 @@ function diagnosed(staged: Staged, copies: object, backup?: object) {
 }
 
 test.each<[string, Staged, object, object | undefined, string]>([
-  ['there is no recovery file', {}, {}, undefined, 'backup init --recovery-file recovery.txt'],
+  ['there is no recovery file', {}, {}, undefined, 'backup init'],
   ['the agents were not opted in', {}, { hasKey: true }, undefined, 'with the existing recovery file'],
   ['every copy is outdated', everyNode(holding(previous)), withKey, undefined, 'coordinator backup state'],
   [

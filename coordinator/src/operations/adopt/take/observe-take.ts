@@ -1,5 +1,7 @@
 /** Observes the cluster and its hosts for `adopt take`. Before the first node is taken, also derives the topology. */
+
 import { stringify } from 'yaml';
+import { withPackageOption } from '../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
@@ -82,7 +84,7 @@ export async function observeTakeover(
       ...(silent.every(({ failure }) => failure instanceof SlowAgentFailure)
         ? refusalAdvice.agentSlow({ node: silent[0]!.nodeAddress.name })
         : {
-            next: `install or start the missing agents: ${coordinator()} install --package FILE\nthen ${rerunAdvice}`,
+            next: `install or start the missing agents: ${withPackageOption(`${coordinator()} install`)}\nthen ${rerunAdvice}`,
           }),
     });
   refuseUnfinishedTakeover(statuses);

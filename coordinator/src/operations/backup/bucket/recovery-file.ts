@@ -1,4 +1,6 @@
 /** Reads and writes the recovery file, which holds the private key and the passphrase of all backups. */
+
+import { existsSync } from 'node:fs';
 import { access, constants, lstat, open, realpath, rm } from 'node:fs/promises';
 import { dirname, resolve, sep } from 'node:path';
 import {
@@ -14,6 +16,7 @@ import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import { readInputText } from '../../../base/input-file.js';
 import { localDisk } from '../../../base/local-disk.js';
+import { isDefaultRecoveryPath } from '../../../store/state/recovery-file-path.js';
 
 export function readRecoveryFile(file: string): Promise<RecoveryFile> {
   return readRecovery(file, (text) => text);
@@ -37,17 +40,17 @@ async function readRecovery(file: string, select: (text: string) => string): Pro
   }
 }
 
-/** Returns what the operator must know about a new or changed recovery file. */
+/** Returns what the operator must know about a new or changed recovery file. The last line says what to do. */
 export function recoveryFileNotes(file: string, hasBucket: boolean): string[] {
   const move = `Move ${file} off this host, for example to a password manager`;
   if (!hasBucket)
     return [
+      'Each agent keeps an encrypted copy of the state. Anyone who has the recovery file and root on a node has the CA keys.',
       `${move}. You need it if this host is lost.`,
-      'Each agent keeps an encrypted copy of the state. Anyone who has the file and root on a node has the CA keys.',
     ];
   return [
-    `${move}, and keep S3 credentials that can read the bucket with it.`,
-    "The backups cannot be restored without it. It decrypts all data and the CA keys in the bucket, and any agent's copy of the state.",
+    "The recovery file decrypts all data and the CA keys in the bucket, and any agent's copy of the state.",
+    `${move}, with S3 credentials that can read the bucket. The backups cannot be restored without it.`,
   ];
 }
 
@@ -66,7 +69,7 @@ export async function addRecoveryDestination(file: string, destination: S3Destin
 
 /** Throws Failure if a recovery file cannot or must not be created at this path. The state directory need not exist. */
 export async function checkNewRecoveryFile(file: string, stateDir: string): Promise<void> {
-  const next = 'choose another path for --recovery-file';
+  const next = 'choose another path with --recovery-file FILE';
   // Either path may not exist yet. The checks below report an inaccessible directory.
   const real = async (path: string) => `${await realpath(path).catch(() => resolve(path))}${sep}`;
   if ((await real(dirname(file))).startsWith(await real(stateDir)))
@@ -86,7 +89,10 @@ export async function checkNewRecoveryFile(file: string, stateDir: string): Prom
       cause: 'it may hold the only key to existing backups, so it is never overwritten',
       next,
     });
-  await access(dirname(file), constants.W_OK).catch((error) =>
+  let directory = dirname(file);
+  // A default directory is created with the file.
+  while (isDefaultRecoveryPath(file) && !existsSync(directory)) directory = dirname(directory);
+  await access(directory, constants.W_OK).catch((error) =>
     Promise.reject(new Failure({ ...cannotWrite(file, error).parts, next }, { cause: error })),
   );
 }
@@ -99,6 +105,7 @@ export async function writeRecoveryFile(
 ): Promise<void> {
   const text = formatRecoveryFile(recovery);
   await checkNewRecoveryFile(file, stateDir);
+  if (isDefaultRecoveryPath(file)) await localDisk.files.makeDirectory(dirname(file), { mode: 0o700 });
   await createDurably(file, text).catch((error) => Promise.reject(cannotWrite(file, error)));
   if (formatRecoveryFile(await readRecoveryFile(file)) !== text)
     throw new Failure({ exit: 'failed', what: `${file} does not contain what was written to it` });

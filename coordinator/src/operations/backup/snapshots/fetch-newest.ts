@@ -2,6 +2,7 @@
  * Copies the newest verified scheduled snapshot from the agents to a local directory, and prunes older copies. Changes
  * neither the cluster nor the state directory, so it takes no lock and is not audited.
  */
+
 import { randomBytes } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { FileError, ignoreErrors, linuxFiles, modifiedAt, sha256OfFile } from '@etcd-agent/platform';
@@ -9,7 +10,7 @@ import { describeDefect, formatBytes } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { rerunAdvice } from '../../../base/advice/retry.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
-import { coordinator } from '../../../base/advice/suggested-commands.js';
+import { coordinator, selectedCluster } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { Remedy } from '../../../base/failure.js';
 import { Failure } from '../../../base/failure.js';
@@ -20,6 +21,7 @@ import { requireBootstrappedRecord } from '../../../cluster/record/bootstrapped-
 import { openCluster, readClusterRecord } from '../../../cluster/record/open-cluster.js';
 import { snapshotGraceMs } from '../../../cluster/status/backups/scheduled-snapshots.js';
 import {
+  fetchedClusters,
   fetchedFileName,
   fetchedFilesToPrune,
   fetchedKeepDefault,
@@ -69,6 +71,7 @@ export async function fetchNewestSnapshot(
 ): Promise<FetchedSnapshot> {
   const cluster = await openCluster(context.stateDir);
   const directory = await requireDirectory(to);
+  if (!context.isStateDirExplicit) await refuseOtherClusterDirectory(directory);
   // An unfinished restore does not block the command, because the agents' snapshots matter most at that time.
   const { bootstrapId } =
     (await readClusterRecord(cluster.state)) ?? (await requireBootstrappedRecord(cluster));
@@ -136,6 +139,18 @@ async function requireDirectory(to: string): Promise<string> {
     exit: 'usage',
     what: `${kind === 'denied' ? 'cannot access' : 'no such directory:'} ${directory}`,
     ...noFetchDirectoryAdvice(),
+  });
+}
+
+/** A timer that lacks its override would otherwise succeed, while the directory's cluster gets no copies. */
+async function refuseOtherClusterDirectory(directory: string): Promise<void> {
+  const own = selectedCluster();
+  const clusters = fetchedClusters(await linuxFiles.list(directory));
+  if (own === undefined || clusters.length === 0 || clusters.includes(own)) return;
+  throw new Failure({
+    exit: 'usage',
+    what: `${directory} has the copies of ${clusters.join(', ')}, but the default cluster is ${own}`,
+    next: 'pass --cluster NAME; for a timer, see docs/guides/several-clusters.md#timers',
   });
 }
 

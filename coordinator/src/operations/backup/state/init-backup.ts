@@ -8,6 +8,7 @@ import type { S3Settings } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
+import { localDisk } from '../../../base/local-disk.js';
 import { readEditedTopology } from '../../../cluster/record/bootstrapped-record.js';
 import { type Cluster, openCluster } from '../../../cluster/record/open-cluster.js';
 import { claimBucketPrefix, refuseClaimedPrefix } from '../../../cluster/secrets/claim-prefix.js';
@@ -22,13 +23,20 @@ import {
   saveBackupKey,
 } from '../../../store/state/backup-key.js';
 import { updateLocalReceipt } from '../../../store/state/local-receipt.js';
+import {
+  findMovableRecoveryFile,
+  findRecoveryFile,
+  isDefaultRecoveryPath,
+  newRecoveryFilePath,
+} from '../../../store/state/recovery-file-path.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { enableAgentCopies } from '../../../store/state/state-versions.js';
 import { addRecoveryDestination, readRecoveryFile, writeRecoveryFile } from '../bucket/recovery-file.js';
 import { mergeBeforeKeyRotation, saveUnderNewKey } from './discard-copies.js';
 
 export interface BackupInitRequest {
-  readonly recoveryFile: string;
+  /** Defaults to the existing file while that is in place, and otherwise to a new one. */
+  readonly recoveryFile?: string | undefined;
   /** A topology file that supplies the destination before it is applied. */
   readonly file?: string | undefined;
   readonly rotate?: boolean;
@@ -38,6 +46,7 @@ export interface BackupInitResult {
   readonly cluster: Cluster;
   /** `updated` means that the destination was added to the recovery file. */
   readonly outcome: 'created' | 'rotated' | 'updated' | 'unchanged';
+  readonly recoveryFile: string;
   readonly recipient: string;
   readonly hasBucket: boolean;
   /** After a rotation: the file that keeps another directory's changes, which this one lacks. */
@@ -60,16 +69,32 @@ export async function initBackup(
     const outdated = rotate ? undefined : await findOutdatedState(state);
     if (outdated !== undefined) throw outdated;
     const newer = rotate && existing !== undefined ? await mergeBeforeKeyRotation(cluster) : [];
+    const recoveryFile =
+      request.recoveryFile ??
+      (rotate ? undefined : await findRecoveryFile(state)) ??
+      newRecoveryFilePath(cluster.topology.name);
+    const wasMoved = !rotate && (await moveDefaultRecoveryFile(state, recoveryFile));
     const { recipient, outcome } =
       existing === undefined || rotate
-        ? await createKey(context, cluster, settings, request.recoveryFile, existing)
-        : await reuseKey(context, cluster, settings, request.recoveryFile, existing);
+        ? await createKey(context, cluster, settings, recoveryFile, existing)
+        : await reuseKey(context, cluster, settings, recoveryFile, existing);
     // The operator may have disabled the copies, and neither a rotation nor a new bucket is a change of mind.
     const enabledCopies = outcome === 'unchanged' && (await enableAgentCopies(state));
     if (outcome !== 'unchanged' || enabledCopies)
       await appendAuditEntry(state, { action: 'backup init', outcome: 'ok', detail: { recipient, rotate } });
-    return { cluster, outcome, recipient, hasBucket, unmerged: await saveUnderNewKey(cluster, newer) };
+    const unmerged = await saveUnderNewKey(cluster, newer);
+    return { cluster, outcome: wasMoved ? 'created' : outcome, recoveryFile, recipient, hasBucket, unmerged };
   });
+}
+
+/** An operator who names a new file wants the key there, although the cluster's creation has already written one. */
+async function moveDefaultRecoveryFile(state: StateDir, requested: string): Promise<boolean> {
+  const previous = await findMovableRecoveryFile(state, requested);
+  if (previous === undefined) return false;
+  await writeRecoveryFile(requested, await readRecoveryFile(previous), state.path);
+  await localDisk.files.remove(previous);
+  await updateLocalReceipt(state, { recoveryFile: resolve(requested) });
+  return true;
 }
 
 type KeyOutcome = Pick<BackupInitResult, 'outcome' | 'recipient'>;
@@ -96,7 +121,7 @@ async function createKey(
     recoveryFile: resolve(recoveryFile),
     ...(previous && { rotatedTo: recipient }),
   });
-  // Once the key exists, a resumed `apply --converge` skips this stage.
+  // Once the key exists, a resumed `apply` skips this stage.
   if (previous === undefined) await enableAgentCopies(state);
   await saveBackupKey(state, {
     recipient,
@@ -122,8 +147,11 @@ async function reuseKey(
     throw new Failure({
       exit: 'refused',
       what: `${topology.name} already has a recovery file, created at ${key.createdAt}`,
-      cause: `${recoveryFile} is not that file`,
-      ...refusalAdvice.rotateRecoveryFile(),
+      cause:
+        given === undefined && isDefaultRecoveryPath(recoveryFile)
+          ? 'it has been moved'
+          : `${recoveryFile} is not that file`,
+      next: `pass that file with --recovery-file; if it is lost: ${refusalAdvice.rotateRecoveryFile().next}`,
     });
   if (settings === undefined) return { recipient, outcome: 'unchanged' };
   if (given.destination === undefined) {

@@ -73,7 +73,7 @@ export function reportAuthentication({ terminal }: CommandContext, plan: AuthPla
   return [];
 }
 
-/** For `apply` without `--converge`, which has no stages. */
+/** For `apply --no-converge`, which has no stages. */
 export function withAuthenticationKey(
   context: CommandContext,
   change: ApplyChange,

@@ -75,7 +75,7 @@ import type {
   AuthenticationPreview,
   LiveApplyPlan,
 } from './plan/apply-facts.js';
-import { describeApplySteps, planApply } from './plan/plan-apply.js';
+import { describeApplySteps, needsConfirmation, planApply } from './plan/plan-apply.js';
 import { plaintextListenerWarnings } from './plan/plan-plaintext.js';
 import { refuseInspectedTopology, refuseTinyQuota } from './plan/refuse-changes.js';
 
@@ -405,12 +405,9 @@ async function observeApply(
   };
 }
 
-function confirmationOf(
-  { restarts, removeFirst, removeLast, voters, hardening, authentication }: LiveApplyPlan,
-  cluster: string,
-): Confirmation | undefined {
-  const changesAccess = hardening !== undefined || authentication?.kind === 'planned';
-  if (restarts.length + removeFirst.length + removeLast.length === 0 && !changesAccess) return undefined;
+function confirmationOf(plan: LiveApplyPlan, cluster: string): Confirmation | undefined {
+  if (!needsConfirmation(plan)) return undefined;
+  const { restarts, removeFirst, voters } = plan;
   const outage = restarts.length === 0 ? '' : downtimeWarning({ length: voters.before - removeFirst.length });
   return { question: `${outage}Apply these changes to ${cluster}?` };
 }

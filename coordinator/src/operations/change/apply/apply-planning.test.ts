@@ -50,7 +50,7 @@ async function plan(text: string, given: Partial<ApplyRequest> = {}) {
 }
 
 it.each<[string, string, Partial<ApplyRequest>, string]>([
-  ['renames the cluster', base.replace('c1', 'c2'), {}, 'cannot be applied'],
+  ['renames the cluster', base.replace('c1', 'c2'), {}, 'already belong to cluster c1'],
   ['adds a node and changes settings', withN3(tuned), {}, 'adds nodes and changes others'],
   ['adds a node and moves another', withN3(moved), {}, 'adds nodes and changes others'],
   [

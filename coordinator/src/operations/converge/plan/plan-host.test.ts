@@ -112,7 +112,7 @@ it('refuses a reinstalled member until the operator has created a token for it',
 
 it('advises adding the node first if a new host reuses the name of a removed node', () => {
   expect(plan([], { enrolled: true }, 'c.yaml')).toBe(
-    `give the node a new name, or add it first: ${coordinator()} apply -f c.yaml\nthen: ${coordinator()} token n --replace > /dev/null, then rerun this command to deliver the token`,
+    `give the node a new name, or add it first: ${coordinator()} apply -f c.yaml --no-converge\nthen: ${coordinator()} token n --replace > /dev/null, then rerun this command to deliver the token`,
   );
   expect(plan([], {}, 'c.yaml')).toContain('token');
   expect(plan(member('aa'), { enrolled: true }, 'c.yaml')).toEqual([]);

@@ -1,7 +1,7 @@
 /** Decides whether a host can be part of the cluster, and what must be done on it over ssh. */
 
+import { applyCommand } from '../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
-import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { Failure, type Remedy } from '../../../base/failure.js';
 import {
@@ -33,6 +33,8 @@ export interface HostSetupPlan {
   readonly steps: readonly AgentInstallStep[];
   /** Set if the host takes the place of the node's lost host. */
   readonly replaces?: true;
+  /** Whether the lost host was drained, and may therefore only be rebooting. */
+  readonly wasDrained?: boolean;
   /** Why a host without an agent identity does not. Set only if the other changes can proceed without it. */
   readonly notReplaced?: Failure;
 }
@@ -41,6 +43,14 @@ export interface HostSetupPlan {
 export function planHostReplacement(facts: HostFacts): HostSetupPlan {
   const desired = { ...facts.desired, tokenOut: { expiresAt: 'not issued yet', bound: false } };
   return { ...planHostSetup({ ...facts, desired }), replaces: true };
+}
+
+/** For a host whose agent responds. Throws Failure if no package fits. */
+export function planAgentUpgrade(probe: HostProbe, desired: DesiredHostState): HostSetupPlan {
+  const plan = planAgentInstall(probe, desired);
+  if (plan.kind === 'refuse') throw new Failure({ exit: 'refused', what: plan.what, next: plan.next });
+  const steps = plan.steps.some(({ kind }) => kind === 'install') ? plan.steps : [];
+  return { node: desired.node, probe, steps };
 }
 
 /** Returns the steps for one host. Throws Failure if the host cannot be used. */
@@ -95,14 +105,14 @@ export function planHostSetup(facts: HostFacts): HostSetupPlan {
     tokenOut === undefined
   )
     throw refuse('the name belongs to a removed node, and the host does not have its identity', {
-      next: `give the node a new name, or add it first: ${coordinator()} apply -f ${shellQuote(facts.addedBy)}\nthen: ${coordinator()} token ${node} --replace > /dev/null, then rerun this command to deliver the token`,
+      next: `give the node a new name, or add it first: ${applyCommand(facts.addedBy, '--no-converge')}\nthen: ${coordinator()} token ${node} --replace > /dev/null, then rerun this command to deliver the token`,
     });
 
   const plan = planAgentInstall(probe, desired, !hasPackage);
   if (plan.kind === 'refuse') throw refuse(plan.what, plan);
   if (!hasPackage && status.kind !== 'known')
     throw refuse('etcd-agent is not installed', {
-      next: 'add --package FILE with the etcd-agent .deb or .rpm, or install that package on the host first',
+      next: 'this coordinator contains no agent package; add --package FILE with the etcd-agent .deb or .rpm, or install that package on the host first',
     });
   if (status.kind === 'absent' && /^probe etcd\.missing /m.test(output) && !facts.installsEtcd)
     throw refuse('etcd is not installed, and the topology does not set etcd.install', refusalAdvice.noEtcd());

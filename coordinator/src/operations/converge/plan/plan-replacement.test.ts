@@ -7,11 +7,11 @@ const gone: LostMemberFacts = {
   respondsAt: undefined,
   reachedBy: [],
   undecided: [],
-  drain: undefined,
+  isDrained: true,
 };
 const inspected = 'storage end 1\n';
 
-it('a member that no node reaches is replaced by an empty host', () => {
+it('a member that no node reaches is replaced by an empty host, even if it was drained', () => {
   expect(memberBlocker(gone, '10.0.0.3')).toBeUndefined();
   expect(hostBlocker('n2', { runsEtcd: false, storage: inspected })).toBeUndefined();
 });
@@ -20,7 +20,6 @@ it.each<[Partial<LostMemberFacts>, string]>([
   [{ respondsAt: '10.0.0.3' }, 'the member on n2 still responds'],
   [{ respondsAt: '10.0.0.2' }, 'n2 still responds at 10.0.0.2'],
   [{ hasQuorum: false }, 'the other members have no quorum'],
-  [{ drain: { node: 'n2', remainingMs: 60_000 } }, 'is expected to return'],
   [{ reachedBy: ['n0'] }, 'the previous host of n2 still responds to n0'],
   [{ undecided: ['n1'] }, 'n1 cannot confirm'],
 ])('a member is not replaced with %j', (facts, cause) => {

@@ -1,5 +1,5 @@
-/** Decides whether `apply --converge` may replace the member of a node whose host has no agent identity. */
-import { drainText, moveDataAsideCommand } from '@etcd-agent/protocol';
+/** Decides whether `apply` may replace the member of a node whose host has no agent identity. */
+import { moveDataAsideCommand } from '@etcd-agent/protocol';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { shellQuote } from '../../../base/advice/shell-quote.js';
 import { coordinator, rerunCommand } from '../../../base/advice/suggested-commands.js';
@@ -16,7 +16,7 @@ export interface LostMemberFacts {
   readonly reachedBy: readonly string[];
   /** The serving nodes whose agents did not respond, or have not checked yet. */
   readonly undecided: readonly string[];
-  readonly drain: Parameters<typeof drainText>[0] | undefined;
+  readonly isDrained: boolean;
 }
 
 export interface NewHostFacts {
@@ -28,7 +28,7 @@ export interface NewHostFacts {
 type ReplacementBlocker = Remedy & { readonly cause: string };
 
 export function memberBlocker(facts: LostMemberFacts, address: string): ReplacementBlocker | undefined {
-  const { node, hasQuorum, respondsAt, reachedBy, undecided, drain } = facts;
+  const { node, hasQuorum, respondsAt, reachedBy, undecided } = facts;
   const status = `${coordinator()} status`;
   if (respondsAt === address)
     return { cause: `the member on ${node} still responds`, ...refusalAdvice.identityLost({ node }) };
@@ -39,11 +39,6 @@ export function memberBlocker(facts: LostMemberFacts, address: string): Replacem
     };
   if (!hasQuorum)
     return { cause: 'the other members have no quorum', next: `${status}   # shows how to recover it` };
-  if (drain !== undefined)
-    return {
-      cause: `${drainText(drain)}, so its host is expected to return`,
-      next: `${rerunCommand()}   # after the drain has expired`,
-    };
   if (reachedBy.length > 0)
     return {
       cause: `the previous host of ${node} still responds to ${reachedBy.join(', ')}`,

@@ -1,5 +1,5 @@
 /**
- * Picks and orders the stages of `apply --converge`. Agents are updated first, because the other stages may need their
+ * Picks and orders the stages of `apply`. Agents are updated first, because the other stages may need their
  * features. Existing members are reconfigured and upgraded before any node is added, because members cannot restart
  * while another one is joining. New nodes therefore start with the final settings and version.
  */
@@ -9,7 +9,7 @@ import { formatDifference } from '../../../store/topology/changes/differences.js
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import type { ParsedTopology, Topology } from '../../../store/topology/read.js';
 import type { ApplyPlan, ApplyRequest, AuthenticationPreview } from '../../change/apply/plan/apply-facts.js';
-import { describeApplySteps } from '../../change/apply/plan/plan-apply.js';
+import { describeApplySteps, needsConfirmation } from '../../change/apply/plan/plan-apply.js';
 import {
   describeUpgradeStep,
   isDowngrade,
@@ -64,6 +64,8 @@ export interface ConvergeFacts {
   readonly resumesBootstrap?: boolean;
   /** The members that are removed after the new nodes have joined. */
   readonly leaving?: readonly string[];
+  /** The changes that wait until the lost hosts are replaced, because they restart the members. */
+  readonly deferred?: readonly string[] | undefined;
   /** Why each part of the file that stays without effect is skipped. */
   readonly skipped?: readonly string[];
   readonly warnings: readonly string[];
@@ -73,7 +75,16 @@ export type ConvergeStage = ChangeStage & {
   readonly nodes: readonly string[];
   readonly steps: readonly string[];
 } & (
-    | { readonly name: 'init' | 'update-agents' | 'replace' | 'upgrade' | 'install' | 'bootstrap' }
+    | {
+        readonly name:
+          | 'init'
+          | 'update-agents'
+          | 'replace'
+          | 'upgrade'
+          | 'install'
+          | 'bootstrap'
+          | 'remaining-changes';
+      }
     | { readonly name: 'backup-key'; readonly recoveryFile: string }
     | { readonly name: 'authentication'; readonly enabled: boolean }
     | { readonly name: 'readdress'; readonly isResumed: boolean }
@@ -99,7 +110,7 @@ export function planConvergeStages(facts: ConvergeFacts): ConvergePlan {
   const lost = hosts.filter(({ replaces }) => replaces).map(({ node }) => node);
   const replace = (hasMember: boolean) => {
     const nodes = lost.filter((node) => (facts.lostMembers ?? []).includes(node) === hasMember);
-    if (nodes.length > 0) stages.push(replaceStage(desired, nodes, hasMember));
+    if (nodes.length > 0) stages.push(replaceStage(facts, nodes, hasMember));
   };
   const authenticate = (enabled: boolean) => {
     const { authentication } = facts;
@@ -136,6 +147,13 @@ export function planConvergeStages(facts: ConvergeFacts): ConvergePlan {
   install('install', true);
   if (joining.length > 0 || facts.resumesBootstrap === true) stages.push(bootstrapStage(facts));
   authenticate(true);
+  if (facts.deferred !== undefined) {
+    const steps = [
+      ...facts.deferred,
+      'test these changes on the complete cluster, then restart the members one at a time',
+    ];
+    stages.push({ name: 'remaining-changes', nodes: all, steps, effects: [] });
+  }
 
   const restarted = stages.find(({ name, nodes }) => ['apply', 'upgrade'].includes(name) && nodes.length > 0);
   const outage = restarted === undefined ? '' : downtimeWarning({ length: membersDuringRestarts(facts) });
@@ -143,7 +161,9 @@ export function planConvergeStages(facts: ConvergeFacts): ConvergePlan {
     readdress === undefined || readdress.isResumed
       ? {
           question: `${outage}Apply this plan to ${target.name}?`,
+          cluster: target.name,
           ...(lost.length > 0 && { nameWithYes: target.name }),
+          ...(stages.every(onlyConfiguresAgents) && { isOptional: true }),
         }
       : {
           name: target.name,
@@ -160,6 +180,12 @@ export function planConvergeStages(facts: ConvergeFacts): ConvergePlan {
     skipped: facts.skipped ?? [],
     warnings: facts.warnings,
   };
+}
+
+function onlyConfiguresAgents(stage: ConvergeStage): boolean {
+  if (stage.name !== 'apply') return false;
+  const { plan } = stage.apply;
+  return plan.kind === 'live' && !needsConfirmation(plan);
 }
 
 /** A lower bound for the number of members while they restart. */
@@ -189,7 +215,7 @@ export function buildApplyStage(name: 'apply' | 'add-nodes', apply: PlannedApply
 }
 
 function replaceStage(
-  desired: readonly NodeAddress[],
+  { desired, hosts }: ConvergeFacts,
   nodes: readonly string[],
   hasMember: boolean,
 ): ConvergeStage {
@@ -197,10 +223,13 @@ function replaceStage(
     .filter(({ name }) => nodes.includes(name))
     .map(
       ({ name, address }) =>
-        `${name}: the host at ${address} has no agent identity, so treat it as a new host`,
+        `${name}: the host at ${address} does not have the node's current identity, so treat it as a new host`,
     );
   const consequence = `once it passes the checks, ${hasMember ? 'replace the previous member and ' : ''}revoke the previous host's certificates (irreversible)`;
-  return { name: 'replace', nodes, steps: [...steps, consequence], effects: [] };
+  const drains = hosts
+    .filter(({ node, wasDrained }) => wasDrained && nodes.includes(node))
+    .map(({ node }) => `end the drain of ${node}; decline if its previous host is only rebooting`);
+  return { name: 'replace', nodes, steps: [...steps, ...drains, consequence], effects: [] };
 }
 
 function upgradeStage(upgrade: PlannedUpgrade): ConvergeStage {

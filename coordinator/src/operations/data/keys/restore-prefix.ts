@@ -148,7 +148,10 @@ export class RestorePrefixChange implements Change<Observed, number, KeyRestoreR
             question: `These keys in ${name} will get their values from ${describeRestoreSource(this.request)}.`,
             name,
           }
-        : { question: `Restore these keys in ${name} from ${describeRestoreSource(this.request)}?` },
+        : {
+            question: `Restore these keys in ${name} from ${describeRestoreSource(this.request)}?`,
+            cluster: name,
+          },
       before: { prefix, ...(exact && { exact }), source, ...(deleted && { deleted }), revision, counts },
       resume: fullRestoreCommand(this.request),
     };

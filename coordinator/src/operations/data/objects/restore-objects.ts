@@ -73,7 +73,7 @@ export class RestoreObjectsChange implements Change<Plan, Plan, KeyRestoreResult
       confirmation:
         risks.length > 0
           ? { question: `This restores ${what}, although ${risks.join(', and ')}.`, name }
-          : { question: `Restore ${what}?` },
+          : { question: `Restore ${what}?`, cluster: name },
       before: { target, source, sourceRevision, risks, hazard },
       resume:
         this.selection.command ??

@@ -19,6 +19,7 @@ import type { Omission } from '../../backup/history/writes-after-snapshot.js';
 import { isSnapshotTooNewFor, refuseNewerSnapshot } from '../../backup/snapshots/snapshot-file.js';
 import { rehearseTopology } from '../../rehearsal/rehearse.js';
 import type { AuditedSteps, Change, ChangeOutline, ResourceScope } from '../../runner/change.js';
+import { drainWarnings } from '../../runner/drain-gate.js';
 import { readRecordAllowingRollback, requireDataMovedBack } from './abandon-rollback.js';
 import { linksForNodes, observeForRestore, observeUnmanagedData } from './observe.js';
 import type { OpenSnapshot } from './pipeline/open-snapshot.js';
@@ -154,7 +155,11 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
       );
       const unread = describeUnreadBackups(await findUnreadBackups(cluster.topology, links));
       const space = await forecastDiskSpace(links, snapshot.copy.bytes);
-      const warnings = [...origin.warnings, ...unread.map((text) => warning('unknown', text))];
+      const warnings = [
+        ...origin.warnings,
+        ...unread.map((text) => warning('unknown', text)),
+        ...(await drainWarnings(links)),
+      ];
       this.tested = { ...prepared, ...origin, space, authFacts, warnings };
       facts = await observeFacts();
     }

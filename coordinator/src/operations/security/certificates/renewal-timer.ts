@@ -1,9 +1,11 @@
 /** Finds out whether the packaged timer renews the certificates of a state directory. */
 
+import { basename, join } from 'node:path';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { localDisk } from '../../../base/local-disk.js';
+import { furtherClustersDir } from '../../../store/state/state-dir.js';
+import { rootStateDir } from '../../../store/state/state-owner.js';
 
-const timerStateDir = '/var/lib/etcd-coordinator';
 const timer = 'etcd-coordinator-certs.timer';
 
 /** Returns a note unless the timer covers the directory. An operator's own cron job cannot be detected. */
@@ -12,8 +14,9 @@ export async function renewalTimerNotes(stateDir: string, root = ''): Promise<st
     (await inodeOf(`${root}/usr/lib/systemd/system/timers.target.wants/${timer}`)) !== undefined;
   // A masked unit is a link to /dev/null.
   const isMasked = (await localDisk.files.stat(`${root}/etc/systemd/system/${timer}`)).kind === 'other';
-  if (isInstalled && !isMasked && (await inodeOf(stateDir)) === (await inodeOf(`${root}${timerStateDir}`)))
-    return [];
+  const covered = [rootStateDir, join(furtherClustersDir(rootStateDir), basename(stateDir))];
+  const inodes = await Promise.all(covered.map((path) => inodeOf(`${root}${path}`)));
+  if (isInstalled && !isMasked && inodes.includes(await inodeOf(stateDir))) return [];
   return [
     `no timer renews the certificates of this state directory; schedule this daily: ${coordinator()} certs renew --due`,
   ];

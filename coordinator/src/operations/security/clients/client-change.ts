@@ -9,6 +9,7 @@ import {
   toPkcs8,
 } from '@etcd-agent/pki';
 import { FileError, linuxFiles } from '@etcd-agent/platform';
+import { selectedCluster } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import { readInputText } from '../../../base/input-file.js';
@@ -26,6 +27,7 @@ import {
 import { assertNotRevoked } from '../../../store/ca/ledger/ledger.js';
 import { readRotation, rotationAdvice } from '../../../store/ca/rotation-record.js';
 import { readAuthority } from '../../../store/ca/signing-authority.js';
+import { isDefaultStateDir } from '../../../store/state/state-dir.js';
 import type { AuditedSteps, Change } from '../../runner/change.js';
 import { rehearseCredentialsOnMembers } from '../certificates/rehearse-chains.js';
 import { rehearseClientChain } from '../certificates/rehearse-locally.js';
@@ -94,6 +96,12 @@ export function clientCertificateChange(
   };
 }
 
+/** Applications of two clusters can have the same name. */
+function defaultDirectory(stateDir: string, name: string): string {
+  const cluster = isDefaultStateDir(stateDir) ? undefined : selectedCluster();
+  return cluster === undefined ? name : `${cluster}-${name}`;
+}
+
 async function observe(stateDir: string, { name, out, csr: csrFile }: ClientCertificateRequest) {
   const cluster = await openCluster(stateDir);
   const { state, nodeAddresses } = cluster;
@@ -102,7 +110,7 @@ async function observe(stateDir: string, { name, out, csr: csrFile }: ClientCert
   const authority = await readAuthority(state, 'etcd', new Date());
   const issued = await readIssuedCertificates(state);
   const own = issued.filter((each) => each.name === name);
-  const directory = resolve(out ?? own.at(-1)?.directory ?? name);
+  const directory = resolve(out ?? own.at(-1)?.directory ?? defaultDirectory(stateDir, name));
   const { key, isForeign } = await readClientDirectory(directory, own, authority.trusted);
   const csr = csrFile === undefined ? undefined : await readCsr(csrFile);
   const proof = csr ?? (key && (await createCsr({ key, subject: { CN: 'client', names: [] } })));

@@ -1,6 +1,6 @@
 /** Implements `coordinator bootstrap`. */
 
-import { suggestedStageCommand } from '../../../base/advice/apply-commands.js';
+import { coordinator } from '../../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../../base/context.js';
 import type { ClusterView } from '../../../cluster/members/probe-members.js';
 import { probeCluster } from '../../../cluster/members/probe-members.js';
@@ -34,6 +34,8 @@ type Plan = readonly BootstrapStep[];
 export interface BootstrapRequest extends RunChangeOptions<BootstrapObservation, Plan> {
   readonly reset: boolean;
   readonly disconnectClients?: boolean;
+  /** The command that runs the bootstrap as one of its stages. */
+  readonly resume?: string | undefined;
   /** How long to wait for the started members to become healthy. */
   readonly timeoutMs: number;
 }
@@ -66,7 +68,7 @@ export function bootstrap(
       steps: steps.map(formatStep),
       nodes: nodeAddresses.map(({ name }) => name),
       confirmation: { question: `Bootstrap ${topology.name} on ${nodeAddresses.length} nodes?` },
-      resume: suggestedStageCommand('bootstrap'),
+      resume: request.resume ?? `${coordinator()} bootstrap`,
     }),
     execute: (steps, observed, operation) =>
       execute({ context, checks, timeoutMs: request.timeoutMs }, steps, observed, operation, request),

@@ -16,8 +16,6 @@ export interface AgentInstallContext {
   readonly cluster: Cluster;
   readonly settings: SshSettings;
   readonly source: DesiredHostState['source'];
-  /** If true, `source` is ignored and the hosts keep the agent package that they already have. */
-  readonly keepsPackage?: boolean;
   readonly replacesCoordinator?: boolean;
   /** A tag in the names of the temporary directories on a host. It identifies the state directory, whose lock proves that older ones are unused. */
   readonly tag: string;

@@ -21,10 +21,7 @@ import type { HostObservation } from './install-host.js';
 import { type HostInstallOutcome, hostFailure, installAgentOnHost, observeHost } from './install-host.js';
 
 interface InstallRequest
-  extends Pick<
-    AgentInstallContext,
-    'settings' | 'source' | 'keepsPackage' | 'replacesCoordinator' | 'signal'
-  > {
+  extends Pick<AgentInstallContext, 'settings' | 'source' | 'replacesCoordinator' | 'signal'> {
   readonly targets: readonly InstallTarget[];
   readonly parallel: number;
   readonly resume: string;
@@ -137,7 +134,7 @@ async function installAsStep(
 
 async function contextOf(
   cluster: Cluster,
-  given: Pick<AgentInstallContext, 'settings' | 'source' | 'keepsPackage' | 'signal'>,
+  given: Pick<AgentInstallContext, 'settings' | 'source' | 'signal'>,
 ): Promise<AgentInstallContext> {
   const { state, topology } = cluster;
   const [credentials, authority, record] = await Promise.all([

@@ -44,7 +44,7 @@ export interface HostObservation {
 export async function observeHost(
   target: InstallTarget,
   context: AgentInstallContext,
-  packageDone = context.keepsPackage === true,
+  packageDone = false,
 ): Promise<HostObservation> {
   const { probe } = await probeHost(target, context);
   const plan = planAgentInstall(probe, await desiredHostStateFor(target, context), packageDone);

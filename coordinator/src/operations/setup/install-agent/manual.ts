@@ -14,20 +14,25 @@ export function manualInstallInstructions(
   nodeAddresses: readonly NodeAddress[],
   source: DesiredHostState['source'],
   replacesCoordinator = false,
+  enrolled: ReadonlyMap<string, unknown> = new Map(),
 ): string {
   const option = replacesCoordinator ? ' --replace-coordinator' : '';
-  return nodeAddresses.map((nodeAddress) => hostText(nodeAddress, source, option)).join('\n\n');
+  return nodeAddresses
+    .map((nodeAddress) => hostText(nodeAddress, source, option, enrolled.has(nodeAddress.name)))
+    .join('\n\n');
 }
 
 function hostText(
   { name, address }: NodeAddress,
   source: DesiredHostState['source'],
   option: string,
+  isEnrolled: boolean,
 ): string {
+  const files = source.kind === 'files' ? source.files.map(({ path }) => JSON.stringify(path)) : [];
   return [
-    `# ${name} (${address}): run as root`,
+    `# ${name} (${address}): ${files.length === 0 ? '' : `copy ${files.join(' or ')} there, and `}run as root`,
     ...installLines(source),
-    `etcd-agent enrol${option} --token-file -    # paste the output of "${coordinator()} token ${name}", then press Enter and Ctrl-D`,
+    `${isEnrolled ? '# only on a reinstalled host: ' : ''}etcd-agent enrol${option} --token-file -    # paste the output of "${coordinator()} token ${name}${isEnrolled ? ' --replace' : ''}", then press Enter and Ctrl-D`,
     'systemctl enable --now etcd-agent',
   ].join('\n');
 }

@@ -6,6 +6,7 @@
 import { basename, resolve } from 'node:path';
 import { linuxFiles, sha256OfFile } from '@etcd-agent/platform';
 import { isLaterBuild } from '@etcd-agent/protocol';
+import { carriedPackage } from '../../../base/advice/apply-commands.js';
 import { warning } from '../../../base/advice/warning.js';
 import { Failure } from '../../../base/failure.js';
 import { showNotice } from '../../../base/notices.js';
@@ -14,6 +15,16 @@ import { parsePackageFileName, sortPackagesNewestFirst } from './plan/package-na
 import type { LocalPackage } from './plan/plan.js';
 
 const magic = { deb: Buffer.from('!<arch>\n'), rpm: Buffer.from([0xed, 0xab, 0xee, 0xdb]) } as const;
+
+/** Returns the operator's packages, and the one that the coordinator carries unless one of those takes its place. */
+export async function readAgentPackages(paths: readonly string[]): Promise<readonly LocalPackage[]> {
+  const given = await readPackageFiles(paths);
+  const path = carriedPackage();
+  const carried = path === undefined ? [] : await readPackageFiles([path]);
+  const isReplaced = ({ kind, machine }: LocalPackage) =>
+    given.some((each) => each.kind === kind && (each.machine ?? machine) === machine);
+  return [...given, ...carried.filter((each) => !isReplaced(each))];
+}
 
 /**
  * Reads and validates the package files, and returns the newest one for each format and architecture. If any are

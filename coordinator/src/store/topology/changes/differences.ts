@@ -50,6 +50,11 @@ function isContainer(value: unknown): value is Record<string, unknown> {
 }
 
 export function formatDifference({ path, before, after }: TopologyDifference): string {
+  if (/^nodes\.[^.]+$/.test(path)) {
+    const { name: _, ...settings } = (after ?? before) as Record<string, unknown>;
+    const list = Object.entries(settings).map(([key, value]) => `${key} ${shown(value)}`);
+    return `${path}: ${after === null ? 'remove' : 'add'} (${list.join(', ')})`;
+  }
   return `${path}: ${shown(before)} -> ${shown(after)}`;
 }
 

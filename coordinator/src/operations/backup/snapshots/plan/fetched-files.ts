@@ -53,5 +53,10 @@ export function fetchedFilesToPrune(
   return older.slice(0, Math.max(0, older.length - (keep - 1)));
 }
 
+/** Returns the names of the clusters whose copies are among the files. */
+export function fetchedClusters(names: readonly string[]): string[] {
+  return [...new Set(names.filter((name) => suffix.test(name)).map((name) => name.replace(suffix, '')))];
+}
+
 const suffix = /-(\d{8}T\d{6}Z)-rev\d+\.fetched-\w+\.snapshot\.db$/;
 const timeOf = (name: string) => suffix.exec(name)?.[1] ?? '';

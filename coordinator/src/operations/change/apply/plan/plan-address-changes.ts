@@ -1,8 +1,8 @@
 /** Classifies and validates the address, port and name changes in an edited topology. */
+
 import { isAtLeast, minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
-import { suggestedReplaceCommand } from '../../../../base/advice/apply-commands.js';
+import { applyCommand, suggestedInstallCommand } from '../../../../base/advice/apply-commands.js';
 import { nodeRecipes } from '../../../../base/advice/refusals.js';
-import { shellQuote } from '../../../../base/advice/shell-quote.js';
 import {
   coordinator,
   rerunCommand,
@@ -61,7 +61,7 @@ export function planAddressChanges(
     throw new Failure({
       exit: 'usage',
       what: `changing a member's ${movesWal ? 'walDir' : 'address'} requires a restart`,
-      next: `${coordinator()} apply -f ${shellQuote(file)}`,
+      next: applyCommand(file),
     });
   const missing = unreachable.find(({ nodeAddress }) =>
     moves.some(({ after }) => after.name === nodeAddress.name),
@@ -76,7 +76,7 @@ export function planAddressChanges(
       what: `the agent on ${node} must be reachable at its new address: ${parts.what}`,
       next: [
         `assign the new address to ${node}, or correct the topology file; to change agentPort, update agent.yaml on the host first`,
-        `for a new host: ${suggestedReplaceCommand()}   # if it has an agent's identity, first reset it: ${nodeRecipes.clone}`,
+        `for a new host: ${suggestedInstallCommand()}   # if it has an agent's identity, first reset it: ${nodeRecipes.clone}`,
         `without ssh: ${coordinator()} token ${node} --replace, then ${rerunCommand()}`,
       ].join('\n'),
     });
@@ -128,18 +128,18 @@ function isWaitingToJoin(
 
 /**
  * A host is considered rebuilt if its etcd member is unreachable and either of the following is true:
- * - The operator ran `token --replace` for the node.
+ * - The node is marked for replacement. Its previous host can take the place again, with etcd still running.
  * - The agent at the node's address cannot authenticate as that node.
  */
 function isRebuilt(
   name: string,
   { replaces }: ClusterRecord,
-  { state, unreachable }: LiveClusterFacts,
+  { state, agents, unreachable }: LiveClusterFacts,
 ): boolean {
   const failure = unreachable.find(({ nodeAddress }) => nodeAddress.name === name)?.failure;
-  if (failure === undefined || state.members.some(({ node, responds }) => node === name && responds))
-    return false;
-  return failure.parts.exit === 'identity' || replaces.some(({ node }) => node === name);
+  if (state.members.some(({ node, responds }) => node === name && responds)) return false;
+  if (failure === undefined && agents.get(name)?.runs !== true) return false;
+  return failure?.parts.exit === 'identity' || replaces.some(({ node }) => node === name);
 }
 
 /** Throws Failure if a node would take over another node's address and port. */

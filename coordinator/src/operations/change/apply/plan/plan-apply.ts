@@ -4,7 +4,6 @@ import { checkCompactionSettings, effectiveQuota, parseEtcdVersion } from '@etcd
 import { formatDuration } from '@etcd-agent/protocol';
 import { suggestedApplyCommand } from '../../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../../base/advice/refusals.js';
-import { shellQuote } from '../../../../base/advice/shell-quote.js';
 import { Failure } from '../../../../base/failure.js';
 import { requireLogReplaySupport } from '../../../../cluster/agents/plan/require-log-replay.js';
 import { hasNoSpaceAlarm } from '../../../../cluster/members/plan/member-states.js';
@@ -23,7 +22,7 @@ import { etcdTuningOf } from '../../../../store/topology/schema/etcd-settings.js
 import { checkRestartSafety } from '../../../rolling/plan/check-restarts.js';
 import { withoutDownNodes, withoutNodes as withoutMembers } from '../../../rolling/plan/next-member.js';
 import { refuseInsufficientQuota } from '../../../rolling/plan/quota-rules.js';
-import type { ApplyFacts, ApplyPlan, ApplyRequest, LiveClusterFacts } from './apply-facts.js';
+import type { ApplyFacts, ApplyPlan, ApplyRequest, LiveApplyPlan, LiveClusterFacts } from './apply-facts.js';
 import { refuseDisjointCipherSuites } from './cipher-rollout.js';
 import { planAddressChanges } from './plan-address-changes.js';
 import {
@@ -34,11 +33,17 @@ import {
 } from './plan-hardening.js';
 import { checkPlaintextListeners } from './plan-plaintext.js';
 import { planRemovals } from './plan-removals.js';
-import { applySettingsFirstAdvice, refuseDisallowedChanges, refuseSharedPorts } from './refuse-changes.js';
+import {
+  applySettingsFirstAdvice,
+  refuseDisallowedChanges,
+  refuseOtherCluster,
+  refuseSharedPorts,
+} from './refuse-changes.js';
 
 export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const { cluster, record, target, live } = facts;
   const { file, canary } = request;
+  refuseOtherCluster(cluster.topology, target, file);
   if (canary !== undefined && !cluster.nodeAddresses.some(({ name }) => name === canary.node))
     throw unknownNode('--canary', canary.node, cluster.nodeAddresses);
   // Validate the compaction settings here rather than in the parser, so that a stored topology with invalid settings
@@ -70,7 +75,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
     throw new Failure({
       exit: 'refused',
       what: `the members cannot be changed while ${reconfigured.join(', ')} has no configuration`,
-      next: `revert your changes to ${file} and run ${suggestedApplyCommand(shellQuote(file))}, which sends the configuration again; then repeat the changes`,
+      next: `revert your changes to ${file} and run ${suggestedApplyCommand(file)}, which sends the configuration again; then repeat the changes`,
     });
   const moves = planAddressChanges(request, facts, record, live);
   checkPlaintextListeners(
@@ -170,6 +175,17 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
     notifiers: facts.webhook?.outdated,
     voters: { before: live.state.members.length, after: staying.length + added.length },
   };
+}
+
+export function needsConfirmation({
+  restarts,
+  removeFirst,
+  removeLast,
+  hardening,
+  authentication,
+}: LiveApplyPlan): boolean {
+  const changesAccess = hardening !== undefined || authentication?.kind === 'planned';
+  return restarts.length + removeFirst.length + removeLast.length > 0 || changesAccess;
 }
 
 /** Returns a human-readable description of each step in the plan. */

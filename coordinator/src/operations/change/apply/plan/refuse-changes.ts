@@ -2,8 +2,8 @@
 
 import { effectiveQuota } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
+import { applyCommand } from '../../../../base/advice/apply-commands.js';
 import { editTopologyAdvice, nodeRecipes, refusalAdvice } from '../../../../base/advice/refusals.js';
-import { shellQuote } from '../../../../base/advice/shell-quote.js';
 import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
@@ -22,6 +22,7 @@ import {
 import { inspectedClusterId } from '../../../../store/topology/inspected-cluster.js';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
 import type { ParsedTopology, Topology } from '../../../../store/topology/read.js';
+import { sharedHosts } from '../../../../store/topology/shared-hosts.js';
 
 /** Throws Failure if a change is not allowed. */
 export function refuseDisallowedChanges(
@@ -64,7 +65,7 @@ export function refuseDisallowedChanges(
           exit: 'refused',
           what: `${file} changes settings that are immutable once the CAs have been created`,
           where,
-          cause: 'init already created CAs and certificates from the previous name and pki settings',
+          cause: 'init already created CAs and certificates from the previous pki settings',
           next: `revert those settings in ${file}; or start over: ${coordinator()} destroy`,
         }
       : {
@@ -77,12 +78,30 @@ export function refuseDisallowedChanges(
             ...(others.some(({ path }) => path.endsWith('.dataDir'))
               ? [`to change a data directory, follow ${nodeRecipes.rename}`]
               : []),
-            ...(others.some(({ path }) => path === 'name')
-              ? [`to start over under another name: ${coordinator()} destroy`]
-              : []),
           ].join('\n'),
         },
   );
+}
+
+/** Only a file with exactly the same hosts suggests that the operator wants to give up the stored cluster. */
+export function refuseOtherCluster(stored: Topology, target: Topology, file: string): void {
+  if (stored.name === target.name) return;
+  const shared = sharedHosts(stored, target);
+  const areSameHosts = [stored, target].every(({ nodes }) => nodes.length === shared.length);
+  throw new Failure({
+    exit: 'refused',
+    what: `${file} describes cluster ${target.name}, but ${shared.length === 0 ? 'this state directory belongs' : `${shared.join(', ')} already belong${shared.length === 1 ? 's' : ''}`} to cluster ${stored.name}`,
+    ...(shared.length > 0 && { cause: 'a host can run only one member, and a cluster cannot be renamed' }),
+    next:
+      shared.length === 0
+        ? `to give ${target.name} its own state directory, omit --state, --cluster and COORDINATOR_STATE, or pass another --state DIR`
+        : [
+            `for a second cluster, list other hosts in ${file}; to change ${stored.name}, restore its name there`,
+            ...(areSameHosts
+              ? [`only to stop ${stored.name} permanently and free its hosts: ${coordinator()} destroy`]
+              : []),
+          ].join('\n'),
+  });
 }
 
 /** A replaced member serves until its successor has joined, so the two cannot share a port. */
@@ -107,7 +126,7 @@ export function refuseSharedPorts(leaving: readonly NodeAddress[], staying: read
 
 export function applySettingsFirstAdvice({ file }: { readonly file: string }): Remedy {
   return {
-    next: `${coordinator()} apply -f ${shellQuote(file)} without the new nodes, then again with them`,
+    next: `${applyCommand(file)} without the new nodes, then again with them`,
   };
 }
 

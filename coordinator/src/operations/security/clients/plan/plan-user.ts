@@ -1,5 +1,5 @@
 /** Plans what `certs client` does about the application's etcd user. */
-import { suggestedStageCommand } from '../../../../base/advice/apply-commands.js';
+import { suggestedApplyCommand } from '../../../../base/advice/apply-commands.js';
 import {
   coordinator,
   rerunCommand,
@@ -86,7 +86,7 @@ export function planUser(application: ClientApplication, request: UserRequest, f
   if (!facts.isBootstrapped)
     throw refusal(
       'the topology sets authentication: true, so the cluster must exist before its applications',
-      `${suggestedStageCommand('bootstrap')}\n${rerunCommand()}`,
+      `${suggestedApplyCommand()}\n${rerunCommand()}`,
     );
   const owner = access && ownerOf(name, access);
   const reserved = reservedNameProblem(name, facts.memberNames);

@@ -281,7 +281,7 @@ describe('a reinstalled host', () => {
   it('is refused with advice to run token --replace if no replacement is recorded', () => {
     const plan = planBootstrap(situation({}));
     expect(plan.kind === 'refuse' && plan.refusals[0]?.next).toMatch(
-      /^if it still has its data: coordinator apply .*\nif .* --converge --package .*\nwithout ssh: coordinator token n1 --replace, /,
+      /^if it still has its data: coordinator apply .*\nif .* --package .*\nwithout ssh: coordinator token n1 --replace, /,
     );
   });
 

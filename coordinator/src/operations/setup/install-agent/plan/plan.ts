@@ -29,7 +29,12 @@ export interface DesiredHostState {
   readonly node: string;
   /** Where to get the agent package: from local files, or from the host's configured repositories. */
   readonly source:
-    | { readonly kind: 'files'; readonly files: readonly LocalPackage[] }
+    | {
+        readonly kind: 'files';
+        readonly files: readonly LocalPackage[];
+        /** If true, a host keeps its agent if that is newer, or if no file fits. */
+        readonly keepsAgent?: true;
+      }
     | { readonly kind: 'repository' };
   /** Whether this coordinator has issued an agent certificate to the node. */
   readonly enrolled: boolean;
@@ -69,7 +74,10 @@ export function planAgentInstall(
 ): AgentInstallPlan {
   const refusal = unsupportedHost(probe) ?? foreignAgent(probe, desired);
   if (refusal !== undefined) return refusal;
-  const packages = packageDone ? keptOnly([]) : packageSteps(probe, desired);
+  const planned = packageDone ? keptOnly([]) : packageSteps(probe, desired);
+  const keepsAgent =
+    desired.source.kind === 'files' && desired.source.keepsAgent && probe.status.kind === 'known';
+  const packages = planned.kind === 'refuse' && keepsAgent ? keptOnly([]) : planned;
   if (packages.kind === 'refuse') return packages;
   const token = tokenSteps(probe, desired);
   if (token.kind === 'refuse') return token;
@@ -230,12 +238,12 @@ function noMatchingPackage(
   kind: PackageKind,
   ofKind: readonly LocalPackage[],
 ): InstallRefusal {
-  const next = { next: `add another --package with a .${kind} file for ${machine}` };
+  const next = { next: `add --package with an etcd-agent .${kind} file for ${machine}` };
   if (ofKind.length > 0) {
     const has = [...new Set(ofKind.map((each) => each.machine))].join(', ');
     return refuse(`the host architecture is ${machine}, but the .${kind} package is for ${has}`, next);
   }
-  return refuse(`${os.name} needs a .${kind} package, but none was given`, next);
+  return refuse(`${os.name} needs a .${kind} package, but there is none`, next);
 }
 
 function tokenSteps({ status }: HostProbe, desired: DesiredHostState): Part {
