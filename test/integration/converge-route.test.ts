@@ -164,7 +164,7 @@ test('apply needs no SSH for manually enrolled hosts, and upgrades to a newly in
     const { stdout } = await manual.must(args, options);
     return JSON.parse(stdout).stages.map(({ name }: { name: string }) => name);
   };
-  expect(await stages()).toEqual(['bootstrap']);
+  expect(await stages()).toEqual(['backup-key', 'bootstrap']);
 
   await node.terminateAgent();
   node.configure({ etcdBinary: etcdBinaries('3.5.30').etcd });

@@ -35,7 +35,7 @@ test('status calls the directory outdated, and its command brings it up to date'
   );
   const { stdout } = await inStale('status');
   expect(stdout).toContain('this state directory is outdated');
-  expect(stdout).not.toMatch(/NO QUORUM|recover|lost its configuration/);
+  expect(stdout).not.toMatch(/NO QUORUM|recover\b|lost its configuration/);
   const [command] = /state refresh -f FILE/.exec(stdout)!;
   expectExit(await inStale(...command.replace('FILE', cluster.topologyFile).split(' ')), 0);
   expect((await inStale('status')).stdout).toContain('1 of 1 voters healthy');

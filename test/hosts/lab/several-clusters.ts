@@ -91,8 +91,8 @@ export function defineSeveralClusterTests(lab: Lab, format: PackageFormat): void
 
   test('with a dead host, another change still applies', async () => {
     await third.powerCut();
-    await type(`echo 'healing: { hang: 45s }' >> cluster.yaml; coordinator apply -f cluster.yaml`, 3);
-    expect(await type('coordinator topology')).toContain('hang: 45s');
+    await type(`sed -i 's/every: 6h/every: 5h/' cluster.yaml; coordinator apply -f cluster.yaml`, 3);
+    expect(await type('coordinator topology')).toContain('every: 5h');
   });
 
   test('the command that status prints replaces the dead host, and then applies an edited setting', async () => {
