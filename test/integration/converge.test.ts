@@ -93,11 +93,15 @@ async function expectConverged(version: string, ...more: string[]): Promise<void
   );
 }
 
-test('apply rejects --package and --parallel without, and --no-restart with it', async () => {
+test('apply rejects the options of the other stages together with --no-converge or --no-restart', async () => {
   const apply = ['apply', '-f', cluster.topologyFile];
-  expectExit(await cluster.coordinator([...apply, '--package', 'a.deb']), 2);
-  expectExit(await cluster.coordinator([...apply, '--parallel', '10']), 2);
-  expectExit(await cluster.coordinator([...apply, '--no-restart']), 2, '--no-restart');
+  expectExit(
+    await cluster.coordinator([...apply, '--no-converge', '--package', 'a.deb']),
+    2,
+    'cannot be used',
+  );
+  expectExit(await cluster.coordinator([...apply, '--no-restart', '--parallel', '10']), 2, 'cannot be used');
+  expectExit(await cluster.coordinator([...apply, '--converge', '--no-restart']), 2, '--no-restart');
 });
 
 test('creates no state directory after a refusal, in a dry run or without confirmation', async () => {
@@ -111,7 +115,10 @@ test('creates no state directory after a refusal, in a dry run or without confir
   await once(foreign.close(), 'close');
   expectExit(refused, 6, String(first.ports.client));
   const planned = documentOf(await converge('--dry-run', '--exit-code'), 8);
-  expect([planned.changed, stagesOf(planned)]).toEqual([true, ['init', 'install', 'bootstrap']]);
+  expect([planned.changed, stagesOf(planned)]).toEqual([
+    true,
+    ['init', 'backup-key', 'install', 'bootstrap'],
+  ]);
   expectExit(await converge(), 2, '--yes');
   expect(existsSync(cluster.stateDir)).toBe(false);
 });
@@ -181,7 +188,7 @@ test('reports the completed stages after a failure, and prints a command that re
   });
   expect(failed.stderr).not.toContain('nothing was changed');
   const resume = /^to resume: .* (apply .*)$/m.exec(failed.stderr)![1]!.split(' ');
-  expect(resume).toEqual(expect.arrayContaining(['--converge', '--yes', 'etcd2=etcd2']));
+  expect(resume).toEqual(expect.arrayContaining(['--yes', 'etcd2=etcd2']));
   await added.terminateAgent();
   added.configure({ etcdBinary: 'auto' });
   await added.startAgent();

@@ -209,15 +209,14 @@ describe('apply with an edited topology', () => {
   const healing = (text: string, policy: string) => text.replace(/^healing: .*$/m, `healing: ${policy}`);
   const storedTopology = () => readFileSync(join(cluster.stateDir, 'cluster.yaml'), 'utf8');
 
-  it('refuses a new cluster name with exit code 6, reports the key and stores nothing', async () => {
+  it('refuses a new cluster name with exit code 6, names both clusters and stores nothing', async () => {
     const before = storedTopology();
     const file = edited((text) => healing(text.replace('name: test', 'name: other'), '{ mode: watch }'));
     expectFailure(
       await cluster.coordinator(['apply', '-f', file, '--no-converge']),
       6,
-      /immutable once the CAs have been created; nothing was changed$/m,
-      /^ {2}where: name: "test" -> "other"$/m,
-      /start over: .* destroy/,
+      /describes cluster other, but 127.0.0.1 already belongs to cluster test; nothing was changed$/m,
+      /only to stop test permanently.* destroy/,
     );
     expect(storedTopology()).toBe(before);
   });
@@ -278,7 +277,7 @@ describe('output for scripts', () => {
         await cluster.coordinator(['member', change, 'etcd0', '--yes']),
         1,
         /is not bootstrapped yet; nothing was changed$/m,
-        /coordinator --state \S+ bootstrap$/m,
+        /coordinator --state \S+ apply -f \S+$/m,
       );
     expectFailure(
       await cluster.coordinator(['token', 'etcd0', '--replace']),
@@ -292,7 +291,7 @@ describe('output for scripts', () => {
       await cluster.coordinator(['health', '-o', 'json']),
       1,
       /is not bootstrapped yet$/m,
-      /coordinator --state \S+ bootstrap$/m,
+      /coordinator --state \S+ apply -f \S+$/m,
     );
   });
 });

@@ -12,7 +12,7 @@ test('the playground tutorial repairs a member, undoes a delete and prints what 
     '/tmp/playground': dir,
     // The reader copies the revision from the log, and answers both prompts.
     REVISION: `"$(coordinator data log /app/ 2>&1 | sed -n '$s/.* --deleted //p')" --yes`,
-    '--converge': '--converge --yes',
+    'apply -f': 'apply --yes -f',
   };
   const asShown = (printed: string) => printed.replaceAll(dir, '/tmp/playground');
   const steps = new ManualPage('docs/tutorials/playground.md', { values, asShown }).steps();

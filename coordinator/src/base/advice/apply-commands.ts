@@ -37,6 +37,11 @@ export function resendTopologyCommand(storedFile = 'CURRENT_FILE'): string {
   return applyCommand(storedFile, '--no-converge');
 }
 
+/** `apply` cannot finish a rebuild, whose last topology file may still list the lost hosts. */
+export function suggestedBootstrapCommand(isRebuilding: boolean): string {
+  return isRebuilding ? `${coordinator()} bootstrap` : suggestedApplyCommand();
+}
+
 /** Like `suggestedApplyCommand`, for a change that installs or upgrades an agent. */
 export function suggestedInstallCommand(): string {
   const command = suggestedApplyCommand();

@@ -99,6 +99,11 @@ export function rerunCommand(...more: readonly string[]): string {
   return commandOf(commandArgs, more);
 }
 
+/** Like `rerunCommand`, for another cluster of this host. */
+export function rerunCommandForCluster(name: string): string {
+  return rerunCommand().replace(coordinator(), `${coordinatorExecutable} --cluster ${name}`);
+}
+
 /** Like `rerunCommand`, but makes the change: after a successful dry run, or between other real changes. */
 export function rerunCommandWithoutDryRun(): string {
   return commandOf(commandArgs, [], false);
@@ -135,7 +140,8 @@ export function coordinator(): string {
 
 /** Puts the prefix before quoted arguments. A topology file selects its cluster itself, unless it is a placeholder. */
 export function coordinatorCommand(args: string): string {
-  const isSelectedByFile = stateFlag === undefined && /^apply -f (?![A-Z_]*FILE\b)/.test(args);
+  const isSelectedByFile =
+    stateFlag === undefined && !process.env.COORDINATOR_STATE && /^apply -f (?![A-Z_]*FILE\b)/.test(args);
   return `${isSelectedByFile ? coordinatorExecutable : coordinator()} ${args}`.trimEnd();
 }
 
@@ -166,8 +172,8 @@ export function stripStateFlag(command: string): string {
 
 /**
  * Formats a stored command for display. Only the `coordinator` prefix is rewritten, because the arguments may contain
- * user data.
+ * user data. It keeps `--cluster` before a topology file, which may have become another cluster's since.
  */
 export function formatStoredCommand(command: string): string {
-  return command.replace(/^coordinator (.*)$/s, (_, args: string) => coordinatorCommand(args));
+  return command.replace(/^coordinator(?= )/, coordinator);
 }

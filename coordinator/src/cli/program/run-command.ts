@@ -138,7 +138,7 @@ function exitOnSignals(
 
 async function createContext(choice: ClusterChoice, cancellation: Cancellation): Promise<Context> {
   const [
-    { describesOtherCluster, selectCluster },
+    { clusterNameIn, describesOtherCluster, selectCluster },
     { returnStateToOwners },
     { readAppliedFile },
     { createProgressReporter, printNotice },
@@ -165,7 +165,11 @@ async function createContext(choice: ClusterChoice, cancellation: Cancellation):
         stateDir = selected.stateDir;
         setClusterFlag(name);
         const file = readAppliedFile(stateDir);
-        setAppliedFile(file && name && describesOtherCluster(file, name) ? undefined : file);
+        setAppliedFile(
+          file && describesOtherCluster(file, clusterNameIn(join(stateDir, 'cluster.yaml')))
+            ? undefined
+            : file,
+        );
       }
       return stateDir;
     },

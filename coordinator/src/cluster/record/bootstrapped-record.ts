@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { suggestedApplyCommand } from '../../base/advice/apply-commands.js';
+import { suggestedBootstrapCommand } from '../../base/advice/apply-commands.js';
 import { keepClusterAdvice, refusalAdvice } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { type ClusterRecord, clusterRecordSchema } from '../../store/state/records.js';
@@ -37,7 +37,7 @@ export async function requireBootstrappedRecord({ state, topology }: Cluster): P
   throw new Failure({
     exit: 'failed',
     what: `cluster ${topology.name} is not ${record === undefined ? 'bootstrapped' : 'fully bootstrapped'} yet`,
-    next: suggestedApplyCommand(),
+    next: suggestedBootstrapCommand((await readLostClusterRecord(state)) !== undefined),
   });
 }
 

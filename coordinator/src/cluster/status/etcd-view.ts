@@ -1,7 +1,7 @@
 /** Reads the member list and endpoint health directly from etcd. */
 
 import { countVoters, evaluateHealth, type HealthVerdict } from '@etcd-agent/etcd';
-import { suggestedApplyCommand } from '../../base/advice/apply-commands.js';
+import { suggestedBootstrapCommand } from '../../base/advice/apply-commands.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
@@ -10,7 +10,7 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { findMemberEntry } from '../members/plan/member-states.js';
 import { isQuorumMaskedByTlsErrors, refuseApparentQuorumLoss } from '../members/plan/tls-failure.js';
 import { type ClusterView, memberConnectivity, probeCluster } from '../members/probe-members.js';
-import { desiredNodes } from '../record/bootstrapped-record.js';
+import { desiredNodes, readLostClusterRecord } from '../record/bootstrapped-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../record/open-cluster.js';
 import { parseStatusAlarms, withAlarmHealth } from './alarms.js';
 
@@ -86,7 +86,7 @@ async function openBootstrapped(stateDir: string): Promise<{ cluster: Cluster; r
   throw new Failure({
     exit: 'failed',
     what: `cluster ${cluster.topology.name} is not bootstrapped yet`,
-    next: suggestedApplyCommand(),
+    next: suggestedBootstrapCommand((await readLostClusterRecord(cluster.state)) !== undefined),
   });
 }
 

@@ -1,12 +1,13 @@
 /** Detects an interrupted change that the operator still needs to finish. */
 
-import { applyCommand, suggestedApplyCommand } from '../../base/advice/apply-commands.js';
+import { applyCommand, suggestedBootstrapCommand } from '../../base/advice/apply-commands.js';
 import { interruptedChange, runningCommand } from '../../store/audit/audit-log.js';
 import { loggedActions } from '../../store/audit/logged-actions.js';
 import { readRotation } from '../../store/ca/rotation-record.js';
 import { unfinishedMigration } from '../../store/state/migration-record.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
+import { readLostClusterRecord } from '../record/bootstrapped-record.js';
 import { readClusterRecord } from '../record/open-cluster.js';
 import { describeUnfinishedOperation } from '../record/unfinished-restore.js';
 import { resumeCaRotationAdvice } from './security/rotation.js';
@@ -100,7 +101,11 @@ async function recordedChangeOf(
   record: ClusterRecord | undefined,
 ): Promise<UnfinishedChange | undefined> {
   if (record === undefined) return undefined;
-  if (record.completedAt === undefined) return { action: 'bootstrap', next: suggestedApplyCommand() };
+  if (record.completedAt === undefined)
+    return {
+      action: 'bootstrap',
+      next: suggestedBootstrapCommand((await readLostClusterRecord(state)) !== undefined),
+    };
   const { moving = [], rollout = [] } = record;
   if (moving.length + rollout.length === 0) return undefined;
   // To roll back the change, the operator has to apply the previous topology. Suggest the copy in the state directory,

@@ -1,6 +1,8 @@
 /** Runs one stage of `apply` by calling the operation that the corresponding command uses. */
 
 import { isDeepStrictEqual } from 'node:util';
+import { applyCommand } from '../../base/advice/apply-commands.js';
+import { withNextStep } from '../../base/advice/next-step.js';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { warning } from '../../base/advice/warning.js';
 import { Cancellation } from '../../base/cancellation.js';
@@ -102,6 +104,14 @@ export async function executeConvergeStage(
       // The operator has confirmed the differences, which imply the restarts, but no further replacement.
       const remaining = { ...request, remove: [], replacement: 'unconfirmed' } as const;
       const { stages, warnings, skipped } = planConvergeStages(await observeConverge(context, remaining));
+      const unforeseen = stages.find(({ name, title }) => name === 'readdress' || title === 'downgrade');
+      if (unforeseen !== undefined)
+        throw new Failure({
+          exit: 'refused',
+          what: 'the host is replaced, but the remaining changes need their own confirmation',
+          where: unforeseen.steps,
+          next: applyCommand(file),
+        });
       for (const text of warnings) context.terminal.show(text);
       for (const text of skipped) onUnmet(text);
       for (const each of stages)
@@ -129,8 +139,13 @@ export async function applyTopology(
   const missed = published?.missed.filter(
     ({ nodeAddress }) => !published.record.replaces.some(({ node }) => node === nodeAddress.name),
   );
-  if (missed !== undefined && missed.length > 0) throw combineNodeFailures(missed);
-  return published?.unmet ?? [];
+  const outdated = (missed ?? []).map(({ nodeAddress, failure }) =>
+    withNextStep(
+      `${nodeAddress.name} still uses the previous settings: ${failure.parts.what}`,
+      `${resume}   # once it is back`,
+    ),
+  );
+  return [...outdated, ...(published?.unmet ?? [])];
 }
 
 /** Returns the parts of the request that remain unmet. */

@@ -23,11 +23,13 @@ import {
   preserveRetentionNotation,
   removeNodesFromYaml,
 } from '../../store/topology/changes/edit.js';
+import { refuseNewHazards } from '../../store/topology/hazards.js';
 import { dnsNamesOf, nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { type ParsedTopology, parseTopology, type Topology } from '../../store/topology/read.js';
 import { isUploadedSource } from '../../store/topology/schema/install-settings.js';
 import { previewAuthentication } from '../change/apply/apply-authentication.js';
 import { applyChange } from '../change/apply/apply-change.js';
+import { refuseDisallowedChanges } from '../change/apply/plan/refuse-changes.js';
 import { readdressChange, readdressMsMax } from '../change/readdress/readdress-change.js';
 import { checkNameResolution } from '../rehearsal/check-names.js';
 import { deferredRemovalWarnings } from '../rolling/plan/closing-endpoints.js';
@@ -69,6 +71,9 @@ export async function previewRunningCluster(
   const replacing = replaces.map(({ node }) => node).filter(inFile);
   if (replacing.length > 0 && changes.some((each) => needsRestart(each) || isInstallSourceChange(each))) {
     const reading = await withStoredSettings(cluster, request);
+    const deferred = diffTopologiesByNodeName(reading.topology, target);
+    refuseDisallowedChanges(deferred, record, { file, leaving: [] });
+    refuseNewHazards(file, target, cluster.topology);
     const preview = await previewRunningCluster(
       context,
       scope,
@@ -76,7 +81,7 @@ export async function previewRunningCluster(
       { cluster, record },
       { hosts, recoveryFile },
     );
-    return { ...preview, deferred: diffTopologiesByNodeName(reading.topology, target).map(formatDifference) };
+    return { ...preview, deferred: deferred.map(formatDifference) };
   }
   const enrolling = hosts
     .filter(({ steps }) => steps.some(({ kind }) => kind === 'token'))

@@ -1,11 +1,14 @@
 /** Reads the state directory of a lost cluster, or its newest backup if the directory was lost too. */
+
 import type { S3Destination } from '@etcd-agent/offsite/formats';
+import { ignoreErrors } from '@etcd-agent/platform';
 import { refusalAdvice } from '../../base/advice/refusals.js';
 import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { leftoverStateFiles } from '../../store/state/leftovers.js';
+import { refuseBackupOfOtherCluster } from '../../store/state/select-cluster.js';
 import { MissingStateFailure, StateDir } from '../../store/state/state-dir.js';
 import type { StateFiles } from '../../store/state/state-encryption.js';
 import { readStateFiles } from '../../store/state/state-files.js';
@@ -28,6 +31,9 @@ export async function locateCoordinatorState(
   { stateDir, progress }: CommandContext,
   request: RebuildRequest,
 ): Promise<LocatedCoordinatorState> {
+  // An unusable file is reported where it is needed.
+  const given = await readLastRecoveryFile(request.recoveryFile).catch(ignoreErrors(Failure));
+  refuseBackupOfOtherCluster(stateDir, request.recoveryFile, given?.cluster);
   try {
     return { files: await readStateFiles(await StateDir.open(stateDir)) };
   } catch (error) {

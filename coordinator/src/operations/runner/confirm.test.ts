@@ -40,3 +40,10 @@ it('nothing is confirmed without a terminal', async () => {
     'no terminal',
   );
 });
+it('the cluster name also confirms a yes/no question, but an empty or wrong one does not', () => {
+  const question = { question: 'Apply?', cluster: 'prod' };
+  expect(isConfirmedByFlags(question, { confirm: 'prod' })).toBe(true);
+  expect(isConfirmedByFlags(question, { yes: true })).toBe(true);
+  for (const confirm of ['', 'staging'])
+    expect(() => isConfirmedByFlags(question, { confirm })).toThrow('is not the name');
+});

@@ -18,7 +18,10 @@ type Consent = Pick<RunChangeOptions, 'yes' | 'confirm'>;
  * `--yes`, because operators often pass `--yes` out of habit. The name alone is sufficient, too.
  */
 export function isConfirmedByFlags(confirmation: Confirmation, { yes = false, confirm }: Consent): boolean {
-  const name = confirmation.name ?? confirmation.nameWithYes ?? (confirm && confirmation.cluster);
+  const name =
+    confirmation.name ??
+    confirmation.nameWithYes ??
+    (confirm === undefined ? undefined : confirmation.cluster);
   if (name === undefined) return yes;
   refuseWrongName(confirm, name);
   if (!yes || confirm !== undefined) return confirm !== undefined;

@@ -7,7 +7,12 @@ import { rerunCommand, setClusterFlag, setCommandArgs } from '../../base/advice/
 import { refuseOtherCluster } from '../../operations/change/apply/plan/refuse-changes.js';
 import { promptForConfirmation } from '../../operations/runner/confirm.js';
 import { parseTopology } from '../topology/read.js';
-import { type ClusterChoice, describesOtherCluster, selectCluster } from './select-cluster.js';
+import {
+  type ClusterChoice,
+  describesOtherCluster,
+  refuseBackupOfOtherCluster,
+  selectCluster,
+} from './select-cluster.js';
 
 let home: string;
 const first = 'etcd-coordinator';
@@ -105,6 +110,19 @@ it('a damaged first directory is reported instead of being bypassed by a second 
 it("advice does not name a file that has become another cluster's", () => {
   expect(describesOtherCluster(write('cluster.yaml', yaml('staging', 4)), 'prod')).toBe(true);
   expect(describesOtherCluster(join(home, 'cluster.yaml'), 'staging')).toBe(false);
+});
+
+it("another cluster's backup is refused with the command that selects that cluster", () => {
+  setCommandArgs(['rebuild']);
+  const refuse = (stateDir: string) =>
+    refuseBackupOfOtherCluster(join(home, stateDir), 'the file', 'staging');
+  const refusal = {
+    parts: expect.objectContaining({ next: expect.stringMatching(/ --cluster staging rebuild$/) }),
+  };
+  expect(() => refuse(first)).toThrow(expect.objectContaining(refusal));
+  expect(() => refuse('new')).not.toThrow();
+  setClusterFlag('stagin');
+  expect(() => refuse('new')).toThrow(expect.objectContaining(refusal));
 });
 
 it('printed commands and prompts name the cluster, unless a file does', async () => {

@@ -2,10 +2,13 @@
  * Selects a command's state directory. The first cluster of a host uses the default directory, and each further one gets a
  * directory beside it, so that nothing done to one directory affects another cluster.
  */
+
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { nameSchema } from '@etcd-agent/protocol';
 import { decodeText, readLenientYaml } from '@etcd-agent/strict-yaml';
+import { shellQuote } from '../../base/advice/shell-quote.js';
+import { rerunCommandForCluster, selectedCluster } from '../../base/advice/suggested-commands.js';
 import { Failure } from '../../base/failure.js';
 import { inputBytesMax } from '../../base/input-file.js';
 import { type HostList, sharedHosts } from '../topology/shared-hosts.js';
@@ -78,8 +81,27 @@ export function selectCluster(choice: ClusterChoice, environment = process.env):
 }
 
 /** Whether the operator has since saved another cluster's topology to the file. */
-export function describesOtherCluster(file: string, cluster: string): boolean {
-  return (readOutline(file)?.name ?? cluster) !== cluster;
+export function describesOtherCluster(file: string, cluster: string | undefined): boolean {
+  return cluster !== undefined && (clusterNameIn(file) ?? cluster) !== cluster;
+}
+
+export function clusterNameIn(topologyFile: string): string | undefined {
+  return readOutline(topologyFile)?.name;
+}
+
+/** For a backup or an export, whose cluster is known only after the state directory has been selected. */
+export function refuseBackupOfOtherCluster(
+  stateDir: string,
+  source: string,
+  cluster: string | undefined,
+): void {
+  const selected = clusterNameIn(join(stateDir, 'cluster.yaml')) ?? selectedCluster();
+  if (cluster === undefined || selected === undefined || selected === cluster) return;
+  throw new Failure({
+    exit: 'refused',
+    what: `${source} belongs to cluster ${cluster}, but this command is for cluster ${selected} (${stateDir})`,
+    next: rerunCommandForCluster(shellQuote(cluster)),
+  });
 }
 
 function refuseContradiction({ cluster, file }: ClusterChoice, described: string | undefined): void {

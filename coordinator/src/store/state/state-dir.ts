@@ -6,7 +6,7 @@
 import { join, resolve } from 'node:path';
 import { FileError, type FileLock, LockedError } from '@etcd-agent/platform';
 import * as z from 'zod';
-import { applyCommand, withPackageOption } from '../../base/advice/apply-commands.js';
+import { applyCommand, suggestedTopologyFile, withPackageOption } from '../../base/advice/apply-commands.js';
 import { importStateAdvice, noStateExportAdvice, refusalAdvice } from '../../base/advice/refusals.js';
 import { shellQuote } from '../../base/advice/shell-quote.js';
 import { coordinator } from '../../base/advice/suggested-commands.js';
@@ -38,7 +38,7 @@ export class MissingStateFailure extends Failure {
   readonly stepsIfLost: readonly string[] = lostStateSteps;
 
   constructor(path: string, other?: OtherAccountState) {
-    const ifNew = `to create a cluster: ${withPackageOption(applyCommand('cluster.yaml'))}\nor select an existing state directory with --state DIR (or COORDINATOR_STATE)`;
+    const ifNew = `to create a cluster: ${withPackageOption(applyCommand(suggestedTopologyFile()))}\nor select an existing state directory with --state DIR (or COORDINATOR_STATE)`;
     const ifClusterLost = `if every host is lost too: ${withPackageOption(`${coordinator()} rebuild --recovery-file FILE --credentials-file FILE`)}`;
     super({
       exit: 'usage',
@@ -57,7 +57,7 @@ async function explainDestroyedState(state: StateDir): Promise<OtherAccountState
   return {
     cause: 'its cluster was destroyed',
     next: [
-      `to create a cluster: ${withPackageOption(applyCommand('cluster.yaml'))}`,
+      `to create a cluster: ${withPackageOption(applyCommand(suggestedTopologyFile()))}`,
       `to see where the old files are: ${coordinatorExecutable} --state ${shellQuote(state.file(destroyed))} destroy`,
     ].join('\n'),
   };

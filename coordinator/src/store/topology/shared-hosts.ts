@@ -6,7 +6,7 @@ export interface HostList {
   readonly nodes: readonly { readonly address?: unknown; readonly agentPort?: unknown }[];
 }
 
-/** Returns the addresses at which both topologies expect an agent on the same port. */
+/** Returns an address for each node at which both topologies expect an agent on the same port. */
 export function sharedHosts(first: HostList, second: HostList): string[] {
   const others = agentsOf(second);
   return agentsOf(first)

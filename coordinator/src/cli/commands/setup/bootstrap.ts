@@ -14,6 +14,7 @@ import { formatNumberedSteps } from '../../../operations/runner/run-change.js';
 import type { BootstrapObservation } from '../../../operations/setup/bootstrap/observe-and-plan.js';
 import type { BootstrapStep } from '../../../operations/setup/bootstrap/plan/plan.js';
 import { bootstrap } from '../../../operations/setup/bootstrap/run.js';
+import { readBackupKey } from '../../../store/state/backup-key.js';
 import type { CliOptions } from '../../definitions/index.js';
 import { endpointHealthLine, memberTable } from '../../output/members.js';
 import { withRemovedNodesRevoked } from '../security/revocation-restart.js';
@@ -51,7 +52,14 @@ export async function bootstrapHandler(
         left.length === 0
           ? view
           : { ...view, notes: [`${left.join(', ')} has left the cluster`, ...notes, ...(view.notes ?? [])] };
-      return withRemovedNodesRevoked(context, withUnmet(shown, unmet), {
+      const lacksKey =
+        outcome.observed.record?.completedAt === undefined &&
+        (await readBackupKey(cluster.state)) === undefined;
+      const keyNotes = lacksKey
+        ? [`the CA keys have no copy yet; to write the recovery file: ${refusalAdvice.noRecoveryFile().next}`]
+        : [];
+      const noted = { ...shown, notes: [...keyNotes, ...(shown.notes ?? [])] };
+      return withRemovedNodesRevoked(context, withUnmet(noted, unmet), {
         nodes: left,
         yes: true,
         disconnectClients: flags.disconnectClients,

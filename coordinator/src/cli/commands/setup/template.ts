@@ -8,6 +8,7 @@ import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { CommandView } from '../../../base/view.js';
+import { describesOtherCluster } from '../../../store/state/select-cluster.js';
 import { parseTopology } from '../../../store/topology/read.js';
 import { topologyJsonSchema } from '../../../store/topology/schema/schema.js';
 import { shortTemplate } from '../../../store/topology/short-template.js';
@@ -42,21 +43,28 @@ export async function templateHandler(
       what: `--name ${JSON.stringify(name)} ${nameIssue.message}`,
       next: rerunCommandWithOption('--name', 'NAME'),
     });
-  if (addresses.length === 0) return templateView(annotatedTemplate(name), 'edit it, then', []);
+  if (addresses.length === 0) return templateView(annotatedTemplate(name), name, 'edit it, then', []);
   const text = shortTemplate(parseTemplateNodes(addresses), application, name);
   const { warnings } = parseTopology(text, 'the generated topology', () => '');
   return templateView(
     text,
+    name,
     'then',
     warnings.map(({ path, message }) => warning('requested', `${path}: ${message}`)),
   );
 }
 
-function templateView(text: string, then: string, warnings: readonly string[]): CommandView {
-  const apply = withPackageOption(applyCommand('cluster.yaml'));
+function templateView(
+  text: string,
+  name: string | undefined,
+  then: string,
+  warnings: readonly string[],
+): CommandView {
+  const file = describesOtherCluster('cluster.yaml', name) ? `${name}.yaml` : 'cluster.yaml';
+  const apply = withPackageOption(applyCommand(file));
   return {
     document: { kind: 'TopologyTemplate', text },
     table: text.trimEnd(),
-    notes: [...warnings, nextStep(`save the output as cluster.yaml, ${then} ${apply}`)],
+    notes: [...warnings, nextStep(`save the output as ${file}, ${then} ${apply}`)],
   };
 }

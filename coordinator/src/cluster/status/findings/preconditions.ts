@@ -1,7 +1,7 @@
 /** Problems that make the rest of the diagnosis unreliable, and therefore replace it. */
 
 import { conditional, problemOf, taskAction } from '@etcd-agent/protocol';
-import { suggestedApplyCommand } from '../../../base/advice/apply-commands.js';
+import { suggestedBootstrapCommand } from '../../../base/advice/apply-commands.js';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import { coordinator } from '../../../base/advice/suggested-commands.js';
 import { type ClusterSummary, isPartlyAdopted } from '../cluster-summary.js';
@@ -74,7 +74,9 @@ function movedCluster(retired: readonly string[]): ClusterProblem {
 }
 
 function notBootstrapped({ facts, agents }: ClusterSummary): ClusterProblem {
-  const [bootstrap] = advisedActions(facts.unfinished?.next ?? suggestedApplyCommand());
+  const [bootstrap] = advisedActions(
+    facts.unfinished?.next ?? suggestedBootstrapCommand(facts.stateDir?.isRebuilding === true),
+  );
   const isRunning = agents.some(({ state }) => state === 'active');
   const adopt = conditional(
     'to keep the etcd cluster that runs on these hosts',

@@ -31,6 +31,7 @@ import {
 } from '../../../store/state/recovery-file-path.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { enableAgentCopies } from '../../../store/state/state-versions.js';
+import { refuseOtherCluster } from '../../change/apply/plan/refuse-changes.js';
 import { addRecoveryDestination, readRecoveryFile, writeRecoveryFile } from '../bucket/recovery-file.js';
 import { mergeBeforeKeyRotation, saveUnderNewKey } from './discard-copies.js';
 
@@ -61,8 +62,9 @@ export async function initBackup(
   const { file, rotate = false } = request;
   const cluster = await openCluster(stateDir);
   const { state } = cluster;
-  const { snapshots } = file === undefined ? cluster.topology : readEditedTopology(file, stateDir).topology;
-  const settings = snapshots?.s3;
+  const { topology } = file === undefined ? cluster : readEditedTopology(file, stateDir);
+  if (file !== undefined) refuseOtherCluster(cluster.topology, topology, file);
+  const settings = topology.snapshots?.s3;
   const hasBucket = settings !== undefined;
   return state.whileLocked('coordinator backup init', async () => {
     const existing = await readBackupKey(state);

@@ -86,6 +86,26 @@ export async function readAgentSpecs(
   };
 }
 
+/**
+ * Reads the copies of agents that no known spec pins, because another directory has enrolled them all. The backup key
+ * authenticates a copy, and nothing else is taken from such an agent.
+ */
+export async function readUnpinnedCopies(
+  cluster: Cluster,
+  nodes: readonly NodeAddress[],
+): Promise<AgentStateCopy[]> {
+  const credentials = await clusterLinkCredentials(cluster);
+  const read = async (node: NodeAddress): Promise<AgentStateCopy> => {
+    const link = await dialNode(node, cluster.topology.name, credentials, undefined);
+    return readAgentCopy(link, cluster.state).finally(() => link.close());
+  };
+  // The caller has already reported each of these nodes as unreachable.
+  const results = await Promise.allSettled(nodes.map(read));
+  return results.flatMap((each) =>
+    each.status === 'fulfilled' && each.value.copy.kind === 'decrypted' ? [each.value] : [],
+  );
+}
+
 export function isPinnedCertificate(certificate: string | undefined, agent: Agent): certificate is string {
   return certificate !== undefined && matchesCertificatePin(readCertificate(certificate), agent);
 }

@@ -39,7 +39,7 @@ import { declinedFailure, runChange } from '../../runner/run-change.js';
 import { tryReadBucketCopy } from '../bucket/bucket-copy.js';
 import { applyAgentSpecs } from './apply-specs.js';
 import { addedPrograms, describeChanges, describeConflict } from './describe-changes.js';
-import { type AgentSpecs, readAgentSpecs } from './read-specs.js';
+import { type AgentSpecs, readAgentSpecs, readUnpinnedCopies } from './read-specs.js';
 import { lacksRunningCas } from './running-cas.js';
 
 export interface StateRefreshRequest {
@@ -236,8 +236,14 @@ async function readSources(
     query(given),
     copies === 'all' ? readCluster(state).then(tryReadBucketCopy) : [],
   ]);
-  const hasNewerBackup = first.responses.size === 0 && bucket[0]?.copy.kind === 'decrypted';
-  const agents = hasNewerBackup ? await query([...given, ...bucket]) : first;
+  const silent = first.unreachable.map(({ nodeAddress }) => nodeAddress);
+  const ofNewHosts =
+    file !== undefined && first.responses.size === 0
+      ? await readUnpinnedCopies(await readCluster(state), silent)
+      : [];
+  const hasNewerBackup =
+    first.responses.size === 0 && [...ofNewHosts, ...bucket].some(({ copy }) => copy.kind === 'decrypted');
+  const agents = hasNewerBackup ? await query([...given, ...ofNewHosts, ...bucket]) : first;
   const held = [...agents.responses.values()]
     .flatMap(({ stateCopy }) => stateCopy ?? [])
     .sort((a, b) => a.holder.localeCompare(b.holder));

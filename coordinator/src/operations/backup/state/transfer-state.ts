@@ -2,6 +2,7 @@
 
 import { open } from 'node:fs/promises';
 import { ignoreErrors } from '@etcd-agent/platform';
+import { readLenientYaml } from '@etcd-agent/strict-yaml';
 import { refusalAdvice } from '../../../base/advice/refusals.js';
 import type { CommandContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
@@ -16,6 +17,7 @@ import { destructionFile } from '../../../store/state/leftovers.js';
 import { labelBackup, updateLocalReceipt } from '../../../store/state/local-receipt.js';
 import type { FoundCopy } from '../../../store/state/plan/plan-sync.js';
 import { headOf, historyOf, includesVersion } from '../../../store/state/plan/state-history.js';
+import { refuseBackupOfOtherCluster } from '../../../store/state/select-cluster.js';
 import { backupKeyFile, stateDigest } from '../../../store/state/state-digest.js';
 import { StateDir } from '../../../store/state/state-dir.js';
 import {
@@ -89,6 +91,8 @@ export async function importStateFiles(
   stateDir: string,
   { name: source, at, files }: ImportSource,
 ): Promise<FoundCopy | undefined> {
+  const { name } = (readLenientYaml(files['cluster.yaml'] ?? '', 'failsafe') ?? {}) as { name?: string };
+  refuseBackupOfOtherCluster(stateDir, source, name);
   const state = await StateDir.open(stateDir).catch(ignoreErrors(Failure));
   if (state === undefined || !(await isSameCluster(state, files))) {
     await createStateFromFiles(stateDir, files, source);

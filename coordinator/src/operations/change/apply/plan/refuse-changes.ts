@@ -4,7 +4,11 @@ import { effectiveQuota } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
 import { applyCommand } from '../../../../base/advice/apply-commands.js';
 import { editTopologyAdvice, nodeRecipes, refusalAdvice } from '../../../../base/advice/refusals.js';
-import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
+import {
+  coordinator,
+  rerunCommand,
+  rerunCommandForCluster,
+} from '../../../../base/advice/suggested-commands.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 import {
@@ -87,14 +91,15 @@ export function refuseDisallowedChanges(
 export function refuseOtherCluster(stored: Topology, target: Topology, file: string): void {
   if (stored.name === target.name) return;
   const shared = sharedHosts(stored, target);
+  const addresses = [...new Set(shared)];
   const areSameHosts = [stored, target].every(({ nodes }) => nodes.length === shared.length);
   throw new Failure({
     exit: 'refused',
-    what: `${file} describes cluster ${target.name}, but ${shared.length === 0 ? 'this state directory belongs' : `${shared.join(', ')} already belong${shared.length === 1 ? 's' : ''}`} to cluster ${stored.name}`,
+    what: `${file} describes cluster ${target.name}, but ${shared.length === 0 ? 'this state directory belongs' : `${addresses.join(', ')} already belong${addresses.length === 1 ? 's' : ''}`} to cluster ${stored.name}`,
     ...(shared.length > 0 && { cause: 'a host can run only one member, and a cluster cannot be renamed' }),
     next:
       shared.length === 0
-        ? `to give ${target.name} its own state directory, omit --state, --cluster and COORDINATOR_STATE, or pass another --state DIR`
+        ? `${rerunCommandForCluster(target.name)}   # uses a state directory of its own`
         : [
             `for a second cluster, list other hosts in ${file}; to change ${stored.name}, restore its name there`,
             ...(areSameHosts
