@@ -169,7 +169,7 @@ function defineTests(lab: Lab): void {
     await shell('coordinator monitoring export monitoring');
 
     expect(await status()).toMatchObject({
-      problems: [],
+      problems: [{ id: 'authDisabled', severity: 'note' }],
       agents: nodes.map((name) => ({ name, version })),
     });
     expect(await etcdPids()).toEqual(before.pids);
