@@ -155,7 +155,13 @@ test('arm64 packages declare their architecture, and a signed .rpm verifies only
   expect(checksig().stdout).not.toMatch(/signatures/i);
 
   // The unsigned package in the output directory must not be reused.
-  await buildPackages({ ...options, signingKey: await findSigningKey('test@example.org') });
+  const signingKey = await findSigningKey('test@example.org');
+  const carrier = (await buildPackages({ ...options, wanted: packages.slice(1), signingKey })).at(-1);
+  const carried = output('rpm', ...database, '-qp', '--dump', carrier)
+    .split('\n')
+    .find((line) => line.includes('.rpm '));
+  expect(carried).toContain(`/${basename(rpm)} `);
+  expect(carried).toContain(output('sha256sum', rpm).split(' ')[0]);
   expect(checksig().status).toBe(1);
   writeFileSync(join(home, 'key.asc'), output('gpg', '--armor', '--export'));
   output('rpm', ...database, '--import', join(home, 'key.asc'));

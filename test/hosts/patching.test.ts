@@ -109,6 +109,34 @@ function defineTests(lab: Lab): void {
     },
   );
 
+  test("the guide's script for cron ends the drain if the reboot is refused, and otherwise reboots if that is required", async () => {
+    const cron = 'env -i PATH=/root/refusing:/usr/bin:/bin /root/reboot.sh';
+    etcd0.write('/root/reboot.sh', guide.step('reboot-required').text);
+    await etcd0.sh(`chmod +x /root/reboot.sh; ${cron}; touch /run/reboot-required`);
+    etcd0.write('/root/refusing/systemctl', '#!/bin/sh\ntest "$1" != reboot && exec /bin/systemctl "$@"\n');
+    await etcd0.must('chmod', '+x', '/root/refusing/systemctl');
+    expect(await etcd0.run('sh', '-c', cron)).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining('has ended'),
+    });
+    const startedMs = Date.now();
+    await rebootWith(etcd0, `rm -r /root/refusing; ${cron}`);
+    await expectNothingReported(startedMs);
+  });
+
+  test('the steps of a soft reboot end the drain', async () => {
+    await etcd0.sh(`etcd-agent drain; systemctl stop etcd-agent etcd
+      systemd-tmpfiles --remove --boot --prefix=/run/etcd-agent; systemctl start etcd-agent etcd || :`);
+    await expect.poll(async () => (await status()).drain, patiently).toBeNull();
+    await waitForHealthyCluster(lab);
+  });
+
+  test("the package's setting for needrestart excludes etcd, but not the agent", async () => {
+    const script =
+      'do "/etc/needrestart/conf.d/etcd-agent.conf"; for $re (keys %{$nrconf{override_rc}}) { print grep /$re/, @ARGV }';
+    expect(await etcd0.must('perl', '-e', script, 'etcd.service', 'etcd-agent.service')).toBe('etcd.service');
+  });
+
   test('the Ansible play reboots every host', async () => {
     const startedMs = Date.now();
     expect(guide.step('hosts: etcd').text).toBe(readFileSync(play, 'utf8').replace(/^#.*\n/, ''));
@@ -226,6 +254,10 @@ function defineTests(lab: Lab): void {
     const database = new PatroniHosts('db1', etcd0, etcd1, etcd1);
     await setUpWithoutFailsafe(lab, database);
     await database.waitForLog(etcd1, /started streaming WAL/);
+    for (const host of [etcd0, etcd1]) {
+      const said = await host.sh('etcd-agent drain && etcd-agent drain --end');
+      expect(said.includes('The primary of Patroni cluster /service/db1/ runs here')).toBe(host === etcd0);
+    }
     etcd0.write('/root/patch.sh', guide.step('patronictl switchover').text);
     await rebootWith(etcd0, 'chmod +x /root/patch.sh && /root/patch.sh');
     await database.waitForLog(etcd1, /received switchover request|Cleaning up failover key/);

@@ -109,6 +109,7 @@ test('an interrupted destroy blocks apply, is resumed with the same result, and 
   // Before the response to the un-enrolment was recorded.
   moveBack(names);
   writeFileSync(record, readFileSync(record, 'utf8').replace('"destroyed"', '"missed"'));
+  expectExit(await cluster.coordinator(['restart', '--yes']), 6, 'the destruction of test is unfinished');
   await expectResumed();
   expectExit(
     await cluster.coordinator(['status']),

@@ -148,7 +148,8 @@ describe('with five members', () => {
     await world.cluster.must(['snapshot', 'save', file]);
     expect(await drain(a, '--end')).toMatchObject({ code: 0, result: 'ended' });
     expect(await drain(b)).toMatchObject({ code: 0 });
-    await world.cluster.must(['restore', file, '--yes', '--confirm', 'test'], { timeoutMs: 240_000 });
+    const restored = await world.cluster.must(['restore', file, '--confirm', 'test'], { timeoutMs: 240_000 });
+    expect(restored.stderr).toContain(`${b.name} is drained`);
     expect(await drainedNode()).toBe(b.name);
   });
 });

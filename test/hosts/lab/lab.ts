@@ -160,7 +160,7 @@ export class Lab {
     const words = ['--state', this.stateDir, ...args];
     const output = await runCommand(
       'ip',
-      ['netns', 'exec', labNamespace, process.execPath, program, ...words],
+      ['netns', 'exec', labNamespace, 'env', `XDG_STATE_HOME=${runDir}`, process.execPath, program, ...words],
       {
         timeoutMs: commandMsMax,
         ...options,
