@@ -81,7 +81,7 @@ function defineTests(lab: Lab): void {
 
   test('the operator has an ssh key, a configuration with a jump host, and a package', async () => {
     await initCoordinator(lab);
-    deb = await buildSmallDeb('0.1.0');
+    deb = await buildSmallDeb('9.1.0');
     await ssh.createOperatorSshConfig({ etcd1: 'User ann', etcd2: `ProxyJump ${hostAddresses.etcd0}` });
     await etcd1.must('useradd', '--create-home', '--shell', '/bin/bash', 'ann');
     for (const host of [etcd1, etcd2]) host.write(oneSessionFile, 'MaxSessions 1\n');
@@ -117,7 +117,7 @@ function defineTests(lab: Lab): void {
       expect(report.code).toBe(7);
       expect(report.etcd0).toMatchObject({
         result: 'unchanged',
-        kept: ['etcd-agent 0.1.0', 'has the join token', 'runs'],
+        kept: ['etcd-agent 9.1.0', 'has the join token', 'runs'],
       });
       expect(report.etcd1).toMatchObject({
         result: 'failed',
@@ -246,7 +246,7 @@ function defineTests(lab: Lab): void {
       expect(report.etcd1).toMatchObject({ result: 'enrolled', steps: ['token', 'enable', 'answer'] });
       expect(report.etcd2).toMatchObject({
         result: 'installed',
-        version: '0.1.0',
+        version: '9.1.0',
         steps: ['copy', 'install', 'token', 'enable', 'answer'],
       });
       expect(report.stderr).toMatch(
@@ -294,7 +294,7 @@ function defineTests(lab: Lab): void {
       const report = await install();
       expect(report.code).toBe(0);
       for (const row of [report.etcd0, report.etcd1, report.etcd2]) {
-        expect(row).toMatchObject({ result: 'unchanged', kept: ['etcd-agent 0.1.0', 'enrolled', 'runs'] });
+        expect(row).toMatchObject({ result: 'unchanged', kept: ['etcd-agent 9.1.0', 'enrolled', 'runs'] });
       }
     });
   });
@@ -308,11 +308,11 @@ function defineTests(lab: Lab): void {
       const pids = (unit: string) => lab.onAll((host) => mainPid(host, unit));
       const agents = await pids('etcd-agent');
       const etcds = await pids('etcd');
-      deb = await buildSmallDeb('0.1.1');
+      deb = await buildSmallDeb('9.1.1');
       await putIntoRepository(etcd0, deb);
       const words = ['install', 'etcd0', '--repo', '--ssh-config', ssh.sshConfig];
       const fromRepository = await lab.coordinator(words);
-      expect(fromRepository.stdout).toMatch(/^etcd0 .* upgraded .* 0\.1\.1 .* was 0\.1\.0/m);
+      expect(fromRepository.stdout).toMatch(/^etcd0 .* upgraded .* 9\.1\.1 .* was 9\.1\.0/m);
       const { stdout } = await lab.expect(
         0,
         'apply',
@@ -323,14 +323,14 @@ function defineTests(lab: Lab): void {
       );
       expect(JSON.parse(stdout)).toMatchObject({ changed: true, stages: [{ name: 'update-agents' }] });
       for (const host of lab.hosts)
-        expect(await host.must('dpkg-query', '-W', 'etcd-agent')).toContain('0.1.1');
+        expect(await host.must('dpkg-query', '-W', 'etcd-agent')).toContain('9.1.1');
       expect(await pids('etcd')).toEqual(etcds);
       for (const [at, pid] of (await pids('etcd-agent')).entries()) expect(pid).not.toBe(agents[at]);
       await waitUntilHealthy(lab);
     });
 
     test('a downgrade is refused', async () => {
-      deb = await buildSmallDeb('0.1.0');
+      deb = await buildSmallDeb('9.1.0');
       const report = await install('etcd1');
       expect(report).toMatchObject({
         code: 6,
@@ -358,7 +358,7 @@ function defineTests(lab: Lab): void {
         await host.must('systemctl', 'restart', 'ssh');
       }
       configure();
-      deb = await buildSmallDeb('0.1.2');
+      deb = await buildSmallDeb('9.1.2');
     });
 
     test("a failed install shows the host's error instead of the banner", async () => {
@@ -383,7 +383,7 @@ function defineTests(lab: Lab): void {
         const { code, stderr } = await run('apply', '-f', join(runDir, 'cluster.yaml'), '--yes');
         expect(code, stderr).toBe(0);
       });
-      expect(await etcd2.must('dpkg-query', '-W', 'etcd-agent')).toContain('0.1.2');
+      expect(await etcd2.must('dpkg-query', '-W', 'etcd-agent')).toContain('9.1.2');
       // With MaxSessions 1, a command needs its own connection if sshd has not yet released the previous session.
       const toEtcd2 = connections[2]!;
       expect(toEtcd2).toBeLessThanOrEqual(connectionsMax);
@@ -391,7 +391,7 @@ function defineTests(lab: Lab): void {
     });
 
     test('a runtime directory that is too long for a socket does not prevent sharing', async () => {
-      deb = await buildSmallDeb('0.1.3');
+      deb = await buildSmallDeb('9.1.3');
       const directory = join(runDir, 'x'.repeat(100));
       mkdirSync(directory);
       const program = [process.execPath, programPaths.coordinator, '--state', lab.stateDir];
@@ -402,7 +402,7 @@ function defineTests(lab: Lab): void {
 
     test('login output without a final newline does not disturb an install', async () => {
       etcd1.write('/home/ann/.bashrc', 'printf Welcome; printf Hello >&2\n');
-      deb = await buildSmallDeb('0.1.4');
+      deb = await buildSmallDeb('9.1.4');
       try {
         await expectInstall('etcd1');
       } finally {
@@ -421,7 +421,7 @@ function defineTests(lab: Lab): void {
 
       test('an install connects once, and leaves no master running', async () => {
         configure('ControlMaster auto', 'ControlPersist 2m', controlPath);
-        deb = await buildSmallDeb('0.1.5');
+        deb = await buildSmallDeb('9.1.5');
         expect(await countConnections(() => expectInstall('etcd1'))).toEqual([0, 1, 0]);
         await expect.poll(sshClients, patiently).toEqual([]);
       });

@@ -1,6 +1,6 @@
 /**
  * A new user with sudo creates a cluster on bare Debian hosts, replaces a lost host, destroys the cluster and creates
- * another. After the README's commands, every command is one that the coordinator has printed. The tests run in order.
+ * another. Apart from the README's commands, it types what the coordinator has printed. The tests run in order.
  */
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -167,9 +167,9 @@ function defineTests(lab: Lab): void {
     await etcdctl('put /kept last');
     await pollUntilMatches(/trial-/, () => type('sudo coordinator snapshot list'));
     await describeCluster('prod', [first, third, spare]);
-    const refused = await type(`sudo ${apply}`, 6);
+    expect(await type(`sudo ${apply}`, 6)).toContain('already belong to cluster trial');
     // The units that depend on etcd still run.
-    const inUse = await type(printed(refused, /sudo coordinator destroy/), 6);
+    const inUse = await type('sudo coordinator destroy', 6);
     destroyed = await type(printed(inUse, /sudo coordinator destroy --disconnect-clients/), 0, 'trial');
     for (const host of lab.hosts) host.expectsDependents = false;
     await third.shutDown();

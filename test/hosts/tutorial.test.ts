@@ -30,7 +30,9 @@ if (needs('s3', 'etcd 3.6.18')) await hostSuite(() => {}, defineTests, { equip: 
 
 function defineTests(lab: Lab): void {
   const first = lab.host('etcd0');
-  const guide = new ManualPage('docs/guides/lost-cluster.md').step('--package etcd-agent_');
+  const guide = new ManualPage('docs/guides/lost-cluster.md').step(
+    'rebuild --recovery-file recovery.txt --credentials-file',
+  );
   const cleanups: (() => unknown)[] = [];
   let bucket: Bucket;
   let mirror: LabMirror;

@@ -21,6 +21,8 @@ export interface CommandView {
   readonly isSecret?: boolean;
   /** Notes and suggested commands to print to stderr. They are not included in the JSON or YAML output. */
   readonly notes?: readonly OutputNote[];
+  /** Like `notes`, but printed after the backup of the state, so that nothing follows them. */
+  readonly lastNotes?: readonly OutputNote[];
 }
 
 /**

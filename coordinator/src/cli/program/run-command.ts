@@ -14,6 +14,7 @@ import type { CommandContext } from '../../base/context.js';
 import { exitCodes, Failure } from '../../base/failure.js';
 import { setNoticeListener, showNotice } from '../../base/notices.js';
 import { removeTemporaryDirectories } from '../../base/temporary-directories.js';
+import type { CommandView } from '../../base/view.js';
 import type { ClusterChoice } from '../../store/state/select-cluster.js';
 import { type CommandDefinition, readOptions } from '../definitions/define.js';
 import { type CliOptions, type CommandName, definitions } from '../definitions/index.js';
@@ -39,6 +40,7 @@ export async function runCommand<Name extends CommandName>(name: Name, parsed: C
   if (!definition.handlesSignals?.(options))
     exitOnSignals(cancellation, isDryRun(options) ? () => 'interrupted' : definition.interruptMessage);
   let context: Context | undefined;
+  let lastNotes: CommandView['lastNotes'];
   try {
     const handler = await commandHandlers[name](options);
     const { state, cluster } = parsed.optsWithGlobals<ClusterChoice>();
@@ -65,6 +67,7 @@ export async function runCommand<Name extends CommandName>(name: Name, parsed: C
     if (view.exit === 'failed') reportOutage(cancellation);
     (await import('../output/render.js')).printView(view, outputFormatOption.read(parsed));
     process.exitCode = exitCodes[view.exit ?? 'ok'];
+    lastNotes = view.lastNotes;
   } catch (error) {
     const { formatFailure } = await import('../output/format-failure.js');
     const { writeStderr } = await import('../output/streams.js');
@@ -78,13 +81,17 @@ export async function runCommand<Name extends CommandName>(name: Name, parsed: C
     process.exitCode = formatFailure(error).exitCode;
   }
   await endCommand(cleanupMsMax);
-  if (!context?.usedStateDir || definition.skipsStateBackup) return;
   // Load the backup code only if the state directory has a backup key.
-  if (existsSync(join(context.stateDir, 'backup-key.json')))
+  if (
+    context?.usedStateDir &&
+    !definition.skipsStateBackup &&
+    existsSync(join(context.stateDir, 'backup-key.json'))
+  )
     await (await import('../commands/backup/after-change.js')).synchronizeState(
       context,
       definition.agentCopies,
     );
+  for (const note of lastNotes ?? []) context?.terminal.show(String(note));
 }
 
 async function runRecovery<T>(

@@ -144,8 +144,8 @@ export async function adoptFinishHandler(
     notes: [
       nextStep(`${coordinator()} status   # lists what is left to harden`),
       ...(await snapshotOffer(cluster, record!.etcdVersion)),
-      ...(key?.notes ?? []),
     ],
+    lastNotes: key?.notes ?? [],
   };
 }
 

@@ -65,7 +65,7 @@ export async function convergeHandler(
   const result = withUnmet(convergeView(outcome, subject, members, flags), unreported);
   if (flags.dryRun) return result;
   const view = isConverged ? await finishConverge(context, flags, outcome, result) : result;
-  return { ...view, notes: [...(view.notes ?? []), ...(await keyNotes(context, request, outcome))] };
+  return { ...view, lastNotes: await keyNotes(context, request, outcome) };
 }
 
 /** Also covers a file that an interrupted run has written. */
