@@ -28,7 +28,14 @@ function filesAfterPurge(names: readonly string[]): string[] {
 }
 
 test('a purge deletes every state file of the agent', () => {
-  expect(filesAfterPurge([...ownFiles, 'state/identity.previous-1.json', 'state/agent.lock.3'])).toEqual([]);
+  expect(
+    filesAfterPurge([
+      ...ownFiles,
+      'state/identity.previous-1.json',
+      'state/coordinator.state.previous-1',
+      'state/agent.lock.3',
+    ]),
+  ).toEqual([]);
 });
 
 test.each([

@@ -61,3 +61,15 @@ test('a private copy of the identity is kept only if the CA changes', async () =
   expect(JSON.parse(await host.files.readText(copy))).toEqual(testIdentity);
   expect(await host.files.stat(copy)).toMatchObject({ mode: 0o600 });
 });
+test("the previous coordinator's state is moved aside only for its authorized replacement", async () => {
+  const { host, authorize } = await member();
+  const { files, paths } = host;
+  const next = { ...testIdentity, agentCa: otherCa.certificate };
+  await files.writeAtomic(paths.stateCopy, 'copy', { mode: 0o600 });
+  await keepPreviousIdentity(host, next);
+  expect(await files.exists(paths.stateCopy)).toBe(true);
+  await authorize(otherCa);
+  await keepPreviousIdentity(host, next);
+  expect(await files.exists(paths.stateCopy)).toBe(false);
+  expect(await files.readText(`${paths.stateCopy}.previous-${testIdentity.tokenId}`)).toBe('copy');
+});

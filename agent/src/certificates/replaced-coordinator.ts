@@ -64,6 +64,12 @@ export async function keepPreviousIdentity(host: AgentHost, next: StoredIdentity
   if (previous === undefined || !hasDifferentCa(previous, next)) return;
   const path = join(host.paths.stateDir, `identity.previous-${previous.tokenId}.json`);
   await host.files.writeAtomic(path, `${JSON.stringify(previous, null, 2)}\n`, { mode: 0o600 });
+  // A new coordinator cannot decrypt the previous one's state, and would take it for a colleague's changes.
+  const isReplacement =
+    (await authorizationFile(host).read())?.agentCaSha256 === readCertificate(next.agentCa).fingerprint256;
+  const { stateCopy } = host.paths;
+  if (isReplacement && (await host.files.exists(stateCopy)))
+    await host.files.move(stateCopy, `${stateCopy}.previous-${previous.tokenId}`);
 }
 
 function hasDifferentCa(one: StoredIdentity, other: StoredIdentity): boolean {

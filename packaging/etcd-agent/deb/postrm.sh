@@ -10,7 +10,7 @@ remove_state() (
         rm -f -- $name.json $name.json.damaged*
     done
     rm -f -- agent.lock* .agent.lock.* .*.etcd-agent-tmp boot-permit checked-snapshot.tmp etcd.log etcd.log.1 \
-        coordinator.state coordinator-state.json \
+        coordinator.state coordinator.state.previous-* coordinator-state.json \
         events.jsonl events.jsonl.1 join-token package-manager.log reserve served-version unchecked-alarm unenrolling
     rm -rf --one-file-system -- adoption adoption-2*Z certificates etcd-rehearsal-* keys rewritten timeline
     # Snapshots may be the only remaining copy of the cluster's data.

@@ -17,8 +17,10 @@ const clusterRecords =
   pending-enrolment positions repair replaced-backups retirement scrub snapshot-directories snapshot-history
   snapshot-mount trial undecided-snapshots uploads webhook written-files zeroed-values`.split(/\s+/);
 const otherClusterFiles =
-  `.etcd-agent-work adoption adoption-2.*Z boot-permit certificates coordinator.state etcd.log
-  etcd.log.1 events.jsonl events.jsonl.1 keys rewritten served-version timeline unchecked-alarm`.split(/\s+/);
+  `.etcd-agent-work adoption adoption-2.*Z boot-permit certificates coordinator.state(.previous-[0-9a-f-]+)?
+  etcd.log etcd.log.1 events.jsonl events.jsonl.1 keys rewritten served-version timeline unchecked-alarm`.split(
+    /\s+/,
+  );
 
 /** The entries of the state directory that describe a cluster. The others belong to the host, or to the next enrolment. */
 const clusterFileName = new RegExp(
