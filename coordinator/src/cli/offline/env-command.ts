@@ -4,7 +4,7 @@ import { isAtLeast } from '@etcd-agent/etcd';
 import { proxyVariablesIn } from '@etcd-agent/platform';
 import { nextStep, type OutputNote } from '../../base/advice/next-step.js';
 import { shellQuote } from '../../base/advice/shell-quote.js';
-import { coordinator } from '../../base/advice/suggested-commands.js';
+import { coordinator, selectedCluster } from '../../base/advice/suggested-commands.js';
 import { warning } from '../../base/advice/warning.js';
 import type { CommandContext } from '../../base/context.js';
 import { sudoUser } from '../../base/sudo.js';
@@ -45,6 +45,7 @@ export async function envHandler({ stateDir }: CommandContext): Promise<CommandV
   const addresses = nodeAddresses.map(({ address }) => address).join(',');
   if (proxyVariablesIn(process.env).length > 0) lines.push(...noProxyCommands(addresses));
   const notes: OutputNote[] = etcdctl.kind === 'missing' ? [etcdctl.warning] : [];
+  if (selectedCluster() !== undefined) notes.push(`these variables are for cluster ${selectedCluster()}`);
   if (process.stdout.isTTY) notes.push(nextStep(`eval "$(${coordinator()} env)"; etcdctl member list`));
   return {
     document: { kind: 'Env', variables, ...(userFile && { userFile }), etcdctl: found?.program ?? null },

@@ -64,6 +64,11 @@ it("a file with another name and one of a cluster's hosts selects that cluster, 
   expect(apply(yaml('dev', 4, 5))).toEqual([further('staging'), 'staging']);
 });
 
+it("a file with one cluster's name and another's host is refused", () => {
+  addStaging();
+  expect(() => apply(yaml('prod', 1, 2, 4))).toThrow('lists hosts of cluster staging: 10.0.0.4');
+});
+
 it('with several clusters, the first stays the default, and each is named', () => {
   addStaging();
   expect(select({})).toEqual([first, 'prod']);

@@ -61,6 +61,8 @@ export function selectCluster(choice: ClusterChoice, environment = process.env):
         known.find((each) => described !== undefined && sharedHosts(each, described).length > 0) ??
         known.find(({ name }) => described !== undefined && name === undefined));
   if (found !== undefined) {
+    if (described !== undefined && found.name === described.name)
+      refuseHostsOfOthers(choice.file!, described, found, known);
     const isAmbiguous =
       known.length > 1 || found !== firstCluster || (choice.cluster ?? variable) !== undefined;
     return { stateDir: found.stateDir, name: isAmbiguous ? found.name : undefined };
@@ -110,6 +112,24 @@ function refuseContradiction({ cluster, file }: ClusterChoice, described: string
     exit: 'usage',
     what: `${file} describes cluster ${described}, but --cluster names ${cluster}`,
     next: 'pass the file of the intended cluster; --cluster is not needed with -f',
+  });
+}
+
+function refuseHostsOfOthers(
+  file: string,
+  described: HostList,
+  own: KnownCluster,
+  known: readonly KnownCluster[],
+): void {
+  // The other cluster may still list a lost host whose address this one has taken over.
+  const hostsOf = (other: KnownCluster) =>
+    sharedHosts(described, other).filter((address) => !sharedHosts(own, other).includes(address));
+  const other = known.find((each) => each !== own && hostsOf(each).length > 0);
+  if (other === undefined) return;
+  throw new Failure({
+    exit: 'refused',
+    what: `${file} describes cluster ${own.name}, but lists hosts of cluster ${other.name}: ${hostsOf(other).join(', ')}`,
+    next: `correct the name or the addresses in ${file}; to move a host, first remove its node from ${other.name}`,
   });
 }
 

@@ -15,6 +15,7 @@ import {
   coordinator,
   rerunCommandWithFlag,
   rerunCommandWithoutDryRun,
+  selectedCluster,
 } from '../../../base/advice/suggested-commands.js';
 import { warning } from '../../../base/advice/warning.js';
 import type { CommandContext } from '../../../base/context.js';
@@ -58,7 +59,9 @@ export async function exportStateHandler(
     table: `State directory of ${cluster} exported to ${file}. Store the passphrase separately.`,
     notes: [
       ...absentKeyWarnings(await stateFilePaths(await StateDir.open(context.stateDir))),
-      nextStep(`on the other host: coordinator state import ${shellQuote(file)}`),
+      nextStep(
+        `on the other host: coordinator${selectedCluster() ? ` --cluster ${cluster}` : ''} state import ${shellQuote(file)}`,
+      ),
       'a directory that misses a change needs state refresh; without a recovery file, use only one from now on',
     ],
   };

@@ -200,7 +200,11 @@ export class RestoreChange implements Change<RestoreObservation, RestorePlan, Cl
       losses: [...plan.losses, ...tested.losses, ...describeUsers(auth)],
       remaining: space.remaining,
       warnings: [
-        ...refuseRisks(refused, risks, force),
+        ...refuseRisks(
+          tested.isForeign ? `${refused} of a snapshot that seems to be another cluster's` : refused,
+          risks,
+          force,
+        ),
         ...(defect === undefined ? [] : [warning('requested', `${name} ${describeDefect(defect)}`)]),
         ...plan.warnings,
         ...tested.warnings,

@@ -21,6 +21,7 @@ import {
 } from '../../../../store/topology/changes/address-moves.js';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
 import { nodeAddressesOf } from '../../../../store/topology/node-addresses.js';
+import { sharedHosts } from '../../../../store/topology/shared-hosts.js';
 import type { ApplyFacts, ApplyRequest, LiveApplyPlan, LiveClusterFacts } from './apply-facts.js';
 
 interface Moves extends Pick<LiveApplyPlan, 'certify' | 'rebuilt'> {
@@ -75,6 +76,9 @@ export function planAddressChanges(
       ...parts,
       what: `the agent on ${node} must be reachable at its new address: ${parts.what}`,
       next: [
+        ...(sharedHosts(cluster.topology, target).length === 0
+          ? [`for a second cluster, change the name in ${file}, because ${target.name} runs on other hosts`]
+          : []),
         `assign the new address to ${node}, or correct the topology file; to change agentPort, update agent.yaml on the host first`,
         `for a new host: ${suggestedInstallCommand()}   # if it has an agent's identity, first reset it: ${nodeRecipes.clone}`,
         `without ssh: ${coordinator()} token ${node} --replace, then ${rerunCommand()}`,
