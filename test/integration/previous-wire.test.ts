@@ -32,7 +32,9 @@ describe.runIf(needs(`release ${previousRelease}`))('compared with 0.6.0', () =>
   }
 
   test('every new result field is withheld from that release', () => {
-    expect(differences(current, previous, 'result')).toEqual(addedResultFields);
+    // Only the command of the agent's own package calls this method.
+    const local = { 'peer.requestDrain': ['primaries'] };
+    expect(differences(current, previous, 'result')).toEqual({ ...addedResultFields, ...local });
   });
 
   test('no method or request field is new, unless its callers check the version', () => {

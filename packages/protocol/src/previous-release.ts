@@ -25,7 +25,6 @@ export const agentLevel = 15;
  */
 export const addedResultFields: Readonly<Record<string, readonly string[]>> = {
   'agent.hello': ['isRetired'],
-  'peer.requestDrain': ['primaries'],
   'snapshot.describe': ['backend.lineage'],
 };
 

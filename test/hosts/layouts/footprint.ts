@@ -4,7 +4,7 @@ import type { UnmanagedCluster } from './layout.js';
 
 /** etcd creates and removes data files, so the script lists only their distinct owners and modes. */
 const script = `paths="/etc /usr/local/bin /usr/bin/etcd /usr/lib/systemd/system/etcd.service"
-find $paths \\( -path /etc/etcd-agent -o -path /etc/profile.d/etcd-agent.sh -o -name etcd-agent.service \\) -prune -o -printf '%p %y %u:%g %m %l\\n' -type f -exec cksum {} + 2>/dev/null | sort
+find $paths \\( -path /etc/etcd-agent -o -path /etc/profile.d/etcd-agent.sh -o -path /etc/needrestart -o -name etcd-agent.service \\) -prune -o -printf '%p %y %u:%g %m %l\\n' -type f -exec cksum {} + 2>/dev/null | sort
 find "$@" -type d -printf '%p %u:%g %m\\n' | sort
 find "$@" -type f -printf '%H %u:%g %m\\n' | sort -u
 systemctl show -p UnitFileState,ActiveState,FragmentPath,DropInPaths,User,NeedDaemonReload etcd
