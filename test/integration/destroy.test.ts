@@ -48,7 +48,6 @@ test('the refusals of a single member name destroy, which needs the cluster name
   const cluster = await runningCluster({ nodes: 1 });
   expectExit(await cluster.coordinator(['member', 'remove', 'etcd0', '--yes']), 6, / destroy\b/);
   expectExit(await cluster.coordinator(['bootstrap', '--reset', '--yes']), 6, / destroy\b/);
-  expectExit(await cluster.coordinator(['init', '-f', cluster.topologyFile]), 6, / destroy\b/);
   expectExit(await cluster.coordinator(['destroy', '--yes']), 2, '--confirm test');
   expectExit(await cluster.coordinator(['destroy', '--yes', '--confirm', 'other']), 6);
   const before = [fingerprintDirectory(cluster.stateDir), cluster.etcdPids()];

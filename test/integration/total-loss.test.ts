@@ -344,7 +344,7 @@ function defineTests({ address, auth }: { address?: string; auth: boolean }): vo
     expect((await next(0)).stderr).toMatch(/^next: .* install --package/m);
     expectExit(await fresh.coordinator(['restore', 's3:latest', ...keys, ...confirmed]), 1, ' bootstrap');
     // These hosts have no ssh, so they get join tokens instead.
-    expect(remaining.shift()).toMatch(/^install /);
+    expect(remaining.shift()).toBe('install');
     await fresh.installTokens();
     await fresh.startAgents();
     expectExit(await next(0, '--yes'), 0, 'restore s3:latest');
