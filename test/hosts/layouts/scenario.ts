@@ -84,8 +84,9 @@ export function adoptsAllAndFinishes(
     const pids = await etcdPids(adoption);
     for (const command of ['upgrade --yes', 'certs rotate-ca --yes', 'apply -f cluster.adopted.yaml --yes'])
       expect((await adoption.expect(6, ...command.split(' '))).stderr).toContain('adopt finish');
-    const { stderr } = (await run('finish')) as { stderr: string };
-    const [, recoveryFile] = /^Move (\S+) off this host/m.exec(stderr)!;
+    await run('finish');
+    const { stdout } = await adoption.expect(0, 'backup', 'init');
+    const [, recoveryFile] = /^(\S+) is already the recovery file/m.exec(stdout)!;
     await adoption.expect(0, 'backup', 'verify', '--recovery-file', recoveryFile!);
     await adoption.expect(6, ...adoption.adopt('undo', '--yes'));
     await adoption.healthy();
