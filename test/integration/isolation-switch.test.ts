@@ -33,7 +33,12 @@ const apply = (cluster: TestCluster, ...more: string[]) =>
     timeoutMs: 300_000,
   });
 const converge = (cluster: TestCluster, ...more: string[]) =>
-  apply(cluster, ...cluster.nodes.flatMap(({ name }) => ['--host', `${name}=${name}`]), ...more);
+  apply(
+    cluster,
+    '--converge',
+    ...cluster.nodes.flatMap(({ name }) => ['--host', `${name}=${name}`]),
+    ...more,
+  );
 
 describe.runIf(needs('etcd 3.6.18'))(
   'an open cluster with two Patroni clusters and another application',

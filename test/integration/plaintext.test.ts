@@ -58,7 +58,7 @@ describe(`etcd ${version}, ${ports} ports`, () => {
     );
     const pids = world.cluster.etcdPids();
     expectExit(await subject.apply(undefined, '--yes'), 6, users);
-    const forced = await subject.apply(undefined, '--dry-run', '--disconnect-clients');
+    const forced = await subject.apply(undefined, '--converge', '--dry-run', '--disconnect-clients');
     expectExit(forced, 0, users);
     expect(world.cluster.etcdPids()).toEqual(pids);
 

@@ -64,7 +64,7 @@ test('a single host with a new address keeps its keys and their history', async 
   expectExit(await cluster.bootstrap(), 0);
   const { header } = JSON.parse((await cluster.etcdctl(['put', 'key', 'first', '-w', 'json'])).stdout);
   expectExit(await cluster.etcdctl(['put', 'key', 'second']), 0);
-  const converge = [...(await loseAddresses(cluster, context))];
+  const converge = [...(await loseAddresses(cluster, context)), '--converge'];
   expectExit(await cluster.coordinator([...converge, '--yes'], longTimeout), 2, '--confirm test');
   await killAt(cluster, [...converge, ...confirmed], 'Restore the snapshot');
   await cluster.must([...converge, ...confirmed], longTimeout);

@@ -276,9 +276,9 @@ describe.runIf(needs('s3'))('snapshot uploads', () => {
     expect((await apply(3)).stderr).toContain('the agents keep their S3 credentials');
     expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.writeOnly.secretAccessKey);
     front.fault = 'none';
-    await apply(0);
+    await apply(0, '--converge');
     expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.full.secretAccessKey);
-    expect((await apply(0)).document).toMatchObject({ changed: false });
+    expect((await apply(0, '--converge')).document).toMatchObject({ changed: false });
   });
 
   test("the S3 secret key is stored only in the agent's key directory, and is deleted when S3 is removed from the topology", async () => {

@@ -47,15 +47,15 @@ it('the removal of a leaving member and a resumed reset must be in the confirmed
   );
 });
 
-it('a stage fails if an agent misses the new topology, unless its node has yet to join', async () => {
+it('a stage reports an agent that misses the new topology, unless its node has yet to join', async () => {
   const cluster = await runningCluster();
   cluster.node('n2').handlers['spec.apply'] = brokenConnection;
   const reading = topologyOf(`${threeNodeTopology}healing: { mode: watch }`);
   const apply = () =>
     applyTopology(cluster.context, { request, reading } as never, '', { approve() {}, onStep() {} });
-  await expect(apply()).rejects.toThrow('n2');
+  expect(await apply()).toEqual([expect.stringContaining('n2 still uses the previous settings')]);
   await cluster.editRecord({ replaces: [{ node: 'n2', memberId: 'f'.repeat(16) }] });
-  await apply();
+  expect(await apply()).toEqual([]);
 });
 
 it.each(['init', 'backup-key'])(

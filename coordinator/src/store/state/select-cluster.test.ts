@@ -4,8 +4,8 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { applyCommand, suggestedApplyCommand } from '../../base/advice/apply-commands.js';
 import { rerunCommand, setClusterFlag, setCommandArgs } from '../../base/advice/suggested-commands.js';
-import { refuseOtherCluster } from '../../operations/change/apply/plan/refuse-changes.js';
 import { promptForConfirmation } from '../../operations/runner/confirm.js';
+import { refuseOtherCluster } from '../topology/other-cluster.js';
 import { parseTopology } from '../topology/read.js';
 import {
   type ClusterChoice,

@@ -31,7 +31,7 @@ import {
 } from '../../../store/state/recovery-file-path.js';
 import type { StateDir } from '../../../store/state/state-dir.js';
 import { enableAgentCopies } from '../../../store/state/state-versions.js';
-import { refuseOtherCluster } from '../../change/apply/plan/refuse-changes.js';
+import { refuseOtherCluster } from '../../../store/topology/other-cluster.js';
 import { addRecoveryDestination, readRecoveryFile, writeRecoveryFile } from '../bucket/recovery-file.js';
 import { mergeBeforeKeyRotation, saveUnderNewKey } from './discard-copies.js';
 

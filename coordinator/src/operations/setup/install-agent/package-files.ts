@@ -30,7 +30,7 @@ export async function readAgentPackages(paths: readonly string[]): Promise<reado
  * Reads and validates the package files, and returns the newest one for each format and architecture. If any are
  * invalid, throws a usage error that lists all the problems.
  */
-export async function readPackageFiles(paths: readonly string[]): Promise<readonly LocalPackage[]> {
+async function readPackageFiles(paths: readonly string[]): Promise<readonly LocalPackage[]> {
   const readings = await Promise.all(paths.map(readPackageFile));
   const problems = readings.flatMap((reading) => (typeof reading === 'string' ? [reading] : []));
   const files = readings.flatMap((reading) => (typeof reading === 'string' ? [] : [reading]));

@@ -18,6 +18,7 @@ import {
 } from '../../../../store/topology/changes/differences.js';
 import { refuseNewHazards } from '../../../../store/topology/hazards.js';
 import { type NodeAddress, nodeAddressesOf } from '../../../../store/topology/node-addresses.js';
+import { refuseOtherCluster } from '../../../../store/topology/other-cluster.js';
 import { etcdTuningOf } from '../../../../store/topology/schema/etcd-settings.js';
 import { checkRestartSafety } from '../../../rolling/plan/check-restarts.js';
 import { withoutDownNodes, withoutNodes as withoutMembers } from '../../../rolling/plan/next-member.js';
@@ -33,12 +34,7 @@ import {
 } from './plan-hardening.js';
 import { checkPlaintextListeners } from './plan-plaintext.js';
 import { planRemovals } from './plan-removals.js';
-import {
-  applySettingsFirstAdvice,
-  refuseDisallowedChanges,
-  refuseOtherCluster,
-  refuseSharedPorts,
-} from './refuse-changes.js';
+import { applySettingsFirstAdvice, refuseDisallowedChanges, refuseSharedPorts } from './refuse-changes.js';
 
 export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const { cluster, record, target, live } = facts;

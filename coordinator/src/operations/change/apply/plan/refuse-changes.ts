@@ -4,11 +4,7 @@ import { effectiveQuota } from '@etcd-agent/etcd';
 import { formatBytes } from '@etcd-agent/protocol';
 import { applyCommand } from '../../../../base/advice/apply-commands.js';
 import { editTopologyAdvice, nodeRecipes, refusalAdvice } from '../../../../base/advice/refusals.js';
-import {
-  coordinator,
-  rerunCommand,
-  rerunCommandForCluster,
-} from '../../../../base/advice/suggested-commands.js';
+import { coordinator, rerunCommand } from '../../../../base/advice/suggested-commands.js';
 import { Failure, type Remedy } from '../../../../base/failure.js';
 import type { ClusterRecord } from '../../../../store/state/records.js';
 import {
@@ -26,7 +22,6 @@ import {
 import { inspectedClusterId } from '../../../../store/topology/inspected-cluster.js';
 import type { NodeAddress } from '../../../../store/topology/node-addresses.js';
 import type { ParsedTopology, Topology } from '../../../../store/topology/read.js';
-import { sharedHosts } from '../../../../store/topology/shared-hosts.js';
 
 /** Throws Failure if a change is not allowed. */
 export function refuseDisallowedChanges(
@@ -85,28 +80,6 @@ export function refuseDisallowedChanges(
           ].join('\n'),
         },
   );
-}
-
-/** Only a file with exactly the same hosts suggests that the operator wants to give up the stored cluster. */
-export function refuseOtherCluster(stored: Topology, target: Topology, file: string): void {
-  if (stored.name === target.name) return;
-  const shared = sharedHosts(stored, target);
-  const addresses = [...new Set(shared)];
-  const areSameHosts = [stored, target].every(({ nodes }) => nodes.length === shared.length);
-  throw new Failure({
-    exit: 'refused',
-    what: `${file} describes cluster ${target.name}, but ${shared.length === 0 ? 'this state directory belongs' : `${addresses.join(', ')} already belong${addresses.length === 1 ? 's' : ''}`} to cluster ${stored.name}`,
-    ...(shared.length > 0 && { cause: 'a host can run only one member, and a cluster cannot be renamed' }),
-    next:
-      shared.length === 0
-        ? `${rerunCommandForCluster(target.name)}   # uses a state directory of its own`
-        : [
-            `for a second cluster, list other hosts in ${file}; to change ${stored.name}, restore its name there`,
-            ...(areSameHosts
-              ? [`only to stop ${stored.name} permanently and free its hosts: ${coordinator()} destroy`]
-              : []),
-          ].join('\n'),
-  });
 }
 
 /** A replaced member serves until its successor has joined, so the two cannot share a port. */
