@@ -101,7 +101,10 @@ export function rerunCommand(...more: readonly string[]): string {
 
 /** Like `rerunCommand`, for another cluster of this host. */
 export function rerunCommandForCluster(name: string): string {
-  return rerunCommand().replace(coordinator(), `${coordinatorExecutable} --cluster ${name}`);
+  return stripStateFlag(rerunCommand()).replace(
+    /^coordinator/,
+    () => `${coordinatorExecutable} --cluster ${name}`,
+  );
 }
 
 /** Like `rerunCommand`, but makes the change: after a successful dry run, or between other real changes. */

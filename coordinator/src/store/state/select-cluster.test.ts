@@ -118,11 +118,11 @@ it("advice does not name a file that has become another cluster's", () => {
 });
 
 it("another cluster's backup is refused with the command that selects that cluster", () => {
-  setCommandArgs(['rebuild']);
+  setCommandArgs(['apply', '-f', 'x']);
   const refuse = (stateDir: string) =>
     refuseBackupOfOtherCluster(join(home, stateDir), 'the file', 'staging');
   const refusal = {
-    parts: expect.objectContaining({ next: expect.stringMatching(/ --cluster staging rebuild$/) }),
+    parts: expect.objectContaining({ next: expect.stringMatching(/ --cluster staging apply -f x$/) }),
   };
   expect(() => refuse(first)).toThrow(expect.objectContaining(refusal));
   expect(() => refuse('new')).not.toThrow();
