@@ -29,7 +29,7 @@ describe.runIf(needs('etcd 3.6.18'))('with authentication from the start', () =>
   });
 
   test('no application gets a certificate until the bootstrap has enabled authentication', async () => {
-    expectExit(await billing.issue(), 6, 'authentication: true', 'bootstrap');
+    expectExit(await billing.issue(), 6, 'authentication: true', ' apply -f ');
     expectExit(await cluster.bootstrap(), 0);
     expect((await cluster.etcdctl(['auth', 'status'])).stdout).toContain('Status: true');
     await cluster.must(['snapshot', 'save', path('empty.db')]);
