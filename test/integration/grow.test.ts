@@ -155,7 +155,9 @@ test('a replaced healthy host is removed only after its replacement has joined',
   const refused = await cluster.coordinator(['apply', '-f', withNodes(next), '--no-converge']);
   expect(refused.code, describeOutcome(refused)).toBe(6);
   expect(refused.stderr).toMatch(/next: .* topology +# shows the current topology/);
-  expect(refused.stderr).toMatch(/or, to remove etcd0 from the cluster: .* apply -f \S+ --no-converge --remove etcd0/);
+  expect(refused.stderr).toMatch(
+    /or, to remove etcd0 from the cluster: .* apply -f \S+ --no-converge --remove etcd0/,
+  );
   const applied = await cluster.coordinator([
     'apply',
     '-f',
