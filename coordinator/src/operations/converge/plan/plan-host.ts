@@ -33,7 +33,7 @@ export interface HostSetupPlan {
   readonly steps: readonly AgentInstallStep[];
   /** Set if the host takes the place of the node's lost host. */
   readonly replaces?: true;
-  /** Whether the lost host was drained, and may therefore only be rebooting. */
+  /** Whether the lost host was drained, so that it may only be rebooting. */
   readonly wasDrained?: boolean;
   /** Why a host without an agent identity does not. Set only if the other changes can proceed without it. */
   readonly notReplaced?: Failure;

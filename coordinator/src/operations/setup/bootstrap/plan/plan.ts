@@ -98,7 +98,7 @@ function stepsOf({
   );
   const isBehind = (node: BootstrapNodeFacts) => specsDiffer || generationOf(node) < record.generation;
   const behind = allNodes.filter((node) => generationOf(node) > 0 && isBehind(node));
-  // An agent stores its spec before it installs etcd's unit, so a joining node may have only the former.
+  // An agent stores its spec before it installs etcd's unit, so a joining node may have a spec but no unit.
   const withoutSpec = nodes.filter(
     (node) =>
       generationOf(node) === 0 ||
